@@ -3,12 +3,7 @@
 use std::error::Error;
 
 /// Fields generated as `Bytes`, so that they share the buffer that they are decoded from.
-const SHARED_BYTES: [&str; 4] = [
-    "ValueBody.canonical",
-    "InlineLiveRowBody.inline",
-    "EntryBody.normal",
-    "SnapshotChunkBody.bytes",
-];
+const SHARED_BYTES: [&str; 3] = ["ValueBody.canonical", "EntryBody.normal", "SnapshotChunkBody.bytes"];
 /// The command that exists only in builds with the `next-version` feature.
 const NEXT_COMMAND: &str = "next_put_entry";
 /// Large commands, boxed so that they do not inflate every proposal.

@@ -202,6 +202,9 @@ impl Rules {
             }
             // A draft changes no live value.
             (action, Some(_)) if action.starts_with("draft.") => {}
+            (_, Some(workflow)) if self.is_part_of_deletion(event, workflow) => {
+                self.on_part_deleted(event, workflow, &mut violations);
+            }
             (_, Some(workflow)) => self.on_applied(event, workflow, &mut violations),
         }
         if event.change.undoes.is_some() && !event.ends_change() {
@@ -349,6 +352,33 @@ impl Rules {
         };
         let is_available = |id: &&String| self.requests.get(*id).is_some_and(Request::can_be_activated);
         ids.iter().rfind(is_available).or(ids.last()).unwrap_or(own).clone()
+    }
+
+    /// Whether a recursive deletion ends a value or a descendant here. Its last event deletes its own namespace.
+    fn is_part_of_deletion(&self, event: &Event, workflow: &Workflow) -> bool {
+        let request = self.requests.get(&workflow.request_id);
+        let is_below = request.is_some_and(|request| request.target.0 != event.namespace);
+        workflow.operation.as_deref() == Some("Govern")
+            && (event.publishes_value() || (event.action == "namespace.deleted" && is_below))
+    }
+
+    fn on_part_deleted(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
+        let id = &workflow.request_id;
+        let is_incomplete = self.may_lack_erased_approval(id);
+        let Some(request) = self.requests.get(id) else {
+            if !self.has_hidden {
+                violations.push(format!("is about request {id}, which nobody submitted"));
+            }
+            self.unchecked += 1;
+            return;
+        };
+        let is_within = format!("{}/", event.namespace).starts_with(&format!("{}/", request.target.0));
+        if request.has_ended || request.digest != workflow.digest || !is_within || event.change.new_digest.is_some() {
+            violations.push(format!("is no part of the deletion that request {id} asks for"));
+        }
+        if !is_incomplete {
+            request.check_review(event, workflow, violations);
+        }
     }
 
     fn on_applied(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {

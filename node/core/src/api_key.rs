@@ -6,9 +6,9 @@ use crate::digest::Digest;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::principal::Principal;
 
-const NAME_FORMAT: &str = "[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?, after the path of the namespace in its scope if there is one, as in \
-     teams/a/reader; 256 bytes at most";
-const ENVIRONMENT_FORMAT: &str = "[A-Za-z0-9-]{1,16}";
+const NAME_FORMAT: &str = "1 to 63 lower-case letters, digits, dots, dashes or underscores, with a letter or digit \
+     at each end; a key with a scope has that path first, as in teams/a/reader, and 256 bytes at most";
+const ENVIRONMENT_FORMAT: &str = "1 to 16 letters, digits or dashes";
 
 /// A stored API key. Its rights come from the roles granted to `key:NAME`, narrowed by its scope.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,7 +52,7 @@ pub enum InactiveKeyError {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{field} must be {limit}")]
+#[error("it must be {limit}")]
 pub struct ApiKeyError {
     pub field: &'static str,
     /// The constraint that the field violates.
@@ -113,7 +113,7 @@ impl ApiKeyRecord {
             return reject("environment", ENVIRONMENT_FORMAT);
         }
         if self.expires_at.is_some_and(|end| end <= self.created_at) {
-            return reject("expiresAt", "later than createdAt");
+            return reject("expiresAt", "in the future");
         }
         Ok(())
     }

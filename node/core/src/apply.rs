@@ -8,12 +8,13 @@
 //! 4. `journal` collects the changed rows, audit events and webhook deliveries.
 //! 5. `staging` withholds the changed values from the applications that a rollout protects.
 //! 6. `settings_history` keeps the old and new settings.
+//! 7. `inherited_events` shows restores and decisions on rollouts to the descendants, and records when they exist.
 //!
 //! Nothing here writes. The store commits the returned changes atomically.
 //!
-//! A *row* is one record of the replicated state, and a `Change` writes or deletes one. A *verdict* is the leader's
-//! schema validation, which it attaches to the proposal so that no replica evaluates a schema. A *loosening* is a
-//! change of settings that weakens a safeguard, such as granting a role, and so needs a governance request.
+//! A *row* is one record of the replicated state, and a `Change` writes or deletes one. The leader attaches its
+//! [verdict](crate::verdict::Verdict) to the proposal, so that no replica evaluates a schema. A
+//! [loosening](crate::loosening::Loosening) of the settings needs a governance request.
 
 pub mod assumed;
 mod caller;
@@ -26,6 +27,7 @@ mod governance;
 mod handover;
 mod idempotency;
 mod inheritance;
+mod inherited_events;
 mod journal;
 mod permission;
 mod proposed_text;
@@ -40,12 +42,14 @@ mod workflow;
 
 use context::{ApplyError, Context};
 pub use deletion_obstacles::list_deletion_obstacles;
+pub use governance::subtree::{find_recursive_deletion, plan_recursive_deletion};
 pub use permission::check_review_permission;
 pub use request_status::{outdated_reason, undoable_until};
 
 use crate::ids::LogPosition;
+use crate::namespace::Channel;
 use crate::outcome::{Outcome, Rejection};
-use crate::proposal::Proposal;
+use crate::proposal::{Command, Proposal};
 use crate::state::{Change, StateView};
 
 /// The state transition of one committed proposal: its result and the rows to write.
@@ -88,6 +92,8 @@ pub fn apply<V: StateView>(view: &V, position: LogPosition, proposal: &Proposal)
             staging::stage_changes(&context, &proposal.command, &mut update.changes)?;
             failures::record_on_upgrade(&context, &mut update.changes).map_err(ApplyError::Storage)?;
             settings_history::record_settings(&context, &mut update.changes)?;
+            inherited_events::list_for_descendants(&context, &mut update.changes)?;
+            inherited_events::mark_lifetimes(&context, &mut update.changes)?;
             idempotency::record_outcome(&context, proposal, update)
         }),
         Err(error) => Err(error),
@@ -126,4 +132,37 @@ pub fn dry_run<V: StateView>(
         Err(ApplyError::Rejected(refusal)) => Ok(Err(refusal.rejection)),
         Err(ApplyError::Storage(fault)) => Err(fault),
     }
+}
+
+/// Like [`dry_run`] for a caller who uses `channel`, with the rows that decide what applications get.
+///
+/// If the command opens a request, the rows are those of its publication, unless a rule prevents that now.
+///
+/// # Errors
+/// Only if `view` could not be read.
+pub fn dry_run_with_rows<V: StateView>(
+    view: &V,
+    position: LogPosition,
+    proposal: &Proposal,
+    channel: Channel,
+) -> Result<Transition, V::Error> {
+    let command = &proposal.command;
+    let mut context = Context::new(view, position, proposal)?;
+    (context.is_dry_run, context.channel) = (true, channel);
+    let result = commands::dispatch(&context, command).and_then(|mut update| {
+        if let (Command::OpenRequest(_) | Command::RollBackEntry(_), Outcome::Request(request)) =
+            (command, &update.outcome)
+            && !request.state.is_final()
+            && !request.is_standby()
+        {
+            match assumed::publish_unreviewed(&context, (**request).clone(), command.verdict()) {
+                Ok(published) => update.changes = published.changes,
+                Err(ApplyError::Rejected(_)) => {}
+                Err(fault @ ApplyError::Storage(_)) => return Err(fault),
+            }
+        }
+        staging::stage_changes(&context, command, &mut update.changes)?;
+        Ok(update)
+    });
+    to_transition(result)
 }

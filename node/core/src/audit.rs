@@ -16,6 +16,7 @@ use crate::entry::VersionHead;
 use crate::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::principal::Principal;
 use crate::publish_request::{Operation, PublishingOptions, PullRequestRecord, RequestState};
+use crate::text::SmolStr;
 
 pub use self::chain::{ChainError, VerifiedChain, verify};
 pub use self::detail::AuditDetail;
@@ -25,7 +26,7 @@ pub use self::opaque::OpaqueEvent;
 pub use self::sentence::StoredSentence;
 
 /// The action of an audit event. The serialized name is stable and part of the hash; [`AuditKind`] is more specific.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::IntoStaticStr)]
 pub enum AuditAction {
     #[serde(rename = "cluster.initialised")]
     ClusterInitialised,
@@ -109,7 +110,7 @@ pub struct AuditActor {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stamp_key_id: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ip: Option<String>,
+    pub ip: Option<SmolStr>,
 }
 
 /// The namespace and key that an audit event is about.
@@ -252,7 +253,7 @@ pub struct AuditEvent {
     pub comment: Option<String>,
     /// W3C trace ID of the HTTP request that caused the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub trace_id: Option<String>,
+    pub trace_id: Option<SmolStr>,
     /// Hash of the previous event; 64 zeros for the first.
     pub previous_hash: Digest,
     pub hash: Digest,
@@ -298,7 +299,7 @@ struct AuditHashInput<'a> {
     seq: &'a u32,
     time: &'a Timestamp,
     #[serde(skip_serializing_if = "Option::is_none")]
-    trace_id: &'a Option<String>,
+    trace_id: &'a Option<SmolStr>,
     #[serde(skip_serializing_if = "Option::is_none")]
     workflow: &'a Option<AuditWorkflow>,
 }
@@ -362,6 +363,11 @@ impl AuditEvent {
                 workflow.operation == Some(Operation::Govern) && workflow.options.publish_at.is_some();
             workflow.required_approvals == Some(0) && !recovers_admins
         })
+    }
+
+    /// Whether verifiers count it as the publication of an unreviewed request.
+    pub(crate) fn publishes_unreviewed_request(&self) -> bool {
+        self.is_of_unreviewed_request() && self.publishes_request()
     }
 
     /// Whether it puts its request into force. Of a change set's events, only the first counts.

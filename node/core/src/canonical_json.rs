@@ -1,4 +1,6 @@
 //! Canonical JSON: RFC 8785 over I-JSON (RFC 7493).
+//!
+//! Stored digests depend on these exact bytes. An RFC 8785 library would round the 64-bit integers that they keep.
 
 mod one_pass;
 mod rewrite;
@@ -27,9 +29,16 @@ pub(crate) enum Error {
 /// # Panics
 /// If the type does not serialise to I-JSON. That is a bug in the type, which its first test catches.
 pub fn canonical_json(value: &impl Serialize) -> String {
-    if let Some(written) = one_pass::try_serialize(value) {
-        return written;
-    }
+    one_pass::try_serialize(value).unwrap_or_else(|| serialize_and_rewrite(value))
+}
+
+/// Lends `read` the bytes of [`canonical_json`], usually without allocating.
+pub(crate) fn read_canonical_json<T>(value: &impl Serialize, read: impl Fn(&[u8]) -> T) -> T {
+    one_pass::try_read(value, &read).unwrap_or_else(|| read(serialize_and_rewrite(value).as_bytes()))
+}
+
+/// The slow path, which takes any I-JSON.
+fn serialize_and_rewrite(value: &impl Serialize) -> String {
     let text = serde_json::to_string(value).expect("our own types serialise");
     let canonical = rewrite(&text, write_internal_number).expect("serde_json writes JSON");
     canonical.expect("our own types are I-JSON")

@@ -151,6 +151,20 @@ pub enum Feature {
     RefusedBreaks,
     /// A schema that misspells a check cannot be bound.
     SpeltChecks,
+    /// One request can delete a namespace with everything below it.
+    RecursiveDeletion,
+    /// Revoking an API key outdates the open requests that grant it a role.
+    RevokedGrants,
+    /// A role can have an end date.
+    TemporaryRoles,
+    /// A namespace can stop inheriting roles, and keep its values, schemas and workflow.
+    OwnRoles,
+    /// The audit log records what applications got without a second person, such as a hand edit of a `ConfigMap`.
+    AuditedExceptions,
+    /// The roles of a parent need no approval on account of unused descendants that its creator has just created.
+    TreesInAnyOrder,
+    /// The audit events and ledger entries that descendants inherit are stored once.
+    InheritedAtSource,
 }
 
 impl Feature {
@@ -219,7 +233,14 @@ impl Feature {
             | Self::RetainedCopies
             | Self::MergedKeys
             | Self::RefusedBreaks
-            | Self::SpeltChecks => 10,
+            | Self::SpeltChecks
+            | Self::RecursiveDeletion
+            | Self::RevokedGrants
+            | Self::TemporaryRoles
+            | Self::OwnRoles
+            | Self::AuditedExceptions
+            | Self::TreesInAnyOrder
+            | Self::InheritedAtSource => 10,
         }
     }
 

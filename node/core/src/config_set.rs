@@ -81,7 +81,7 @@ pub struct ReportedStatus<'a> {
     clippy::large_enum_variant,
     reason = "there is one for each write, and it is not stored"
 )]
-pub enum WriteKind {
+pub enum SetWrite {
     /// Nothing relevant changed, so the last edit stays current.
     Unchanged,
     /// The set lists nothing, and does not prune.
@@ -192,7 +192,7 @@ pub fn classify_write(
     new: &NewConfigSet<'_>,
     username: &str,
     now: Timestamp,
-) -> Result<WriteKind, EditError> {
+) -> Result<SetWrite, EditError> {
     let published = stored.map_or_default(|stored| stored.status.published_keys);
     let listed = new.values.keys().map(ConfigKey::as_str);
     let deletes = keys_to_prune(
@@ -215,17 +215,17 @@ pub fn classify_write(
         replaced,
     };
     if stored.is_some_and(|stored| stored.is_unchanged_by(new, &edit)) {
-        return Ok(WriteKind::Unchanged);
+        return Ok(SetWrite::Unchanged);
     }
     // A set that prunes needs an author even so, since it may take over the keys of a deleted set.
     if new.values.is_empty() && !new.prune {
-        return Ok(WriteKind::Empty);
+        return Ok(SetWrite::Empty);
     }
     check_key_count(new.values.len() + edit.deletes.len())?;
     if edit.contributors.len() > RequestSpec::MAX_ON_BEHALF_OF {
         return Err(EditError::TooManyContributors(edit.contributors.len()));
     }
-    Ok(WriteKind::Edit(edit))
+    Ok(SetWrite::Edit(edit))
 }
 
 /// Returns the authors of unpublished edits who still have a part in `new`, and what they and `username` have replaced.

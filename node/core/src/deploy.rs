@@ -1,9 +1,9 @@
-//! Deploys: edits of an adopted `ConfigMap` that the operator publishes without review, as one direct write of several
-//! keys. [`DeployScopes`] is the setting that allows them, and `record` what the nodes remember of each.
+//! *Deploys*: edits of an adopted `ConfigMap` that the operator publishes without review, as one direct write of
+//! several keys. [`DeployScopes`] is the setting that allows them, and `record` what the nodes remember of each.
 //!
 //! A deploy is *staged* if it goes through a canary first, and *applied* if its pods had it before it was published. A
-//! key's *stack* lists its *unsettled* changes, which are temporary or still in a rollout, newest first. A *layer* is
-//! what one of them has made of the key.
+//! *trial* is a staged deploy that was merged into a temporary value: it goes through the stages and is then withdrawn,
+//! because delivering it would make that value permanent.
 
 mod record;
 mod warnings;

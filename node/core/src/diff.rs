@@ -61,6 +61,8 @@ impl DiffOp {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiffContent {
     Json(String),
+    /// A secret reference, as a JSON string.
+    SecretRef(String),
     /// A binary value, shown only by its size and digest.
     Binary {
         size: usize,
@@ -76,6 +78,8 @@ impl DiffContent {
                 size: value.canonical_bytes().len(),
                 digest: value.digest(),
             }
+        } else if value.value_type() == ValueType::SecretRef {
+            Self::SecretRef(value.to_json_text())
         } else {
             Self::Json(value.to_json_text())
         }

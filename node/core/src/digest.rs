@@ -28,7 +28,7 @@ impl Digest {
 
     /// Computes the SHA-256 digest of `value` serialized as canonical JSON.
     pub fn of_canonical(value: &impl Serialize) -> Self {
-        Self::of(crate::canonical_json::canonical_json(value).as_bytes())
+        crate::canonical_json::read_canonical_json(value, Self::of)
     }
 
     /// The 64 lower-case hex digits, without the prefix.

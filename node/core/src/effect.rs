@@ -13,19 +13,21 @@ mod precedence;
 mod protection;
 mod request;
 mod shields;
+mod subtree;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use crate::entry::Origin;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{ConfigNamespace, NamespaceSettings};
+use crate::namespace::{ConfigNamespace, NamespaceSettings, RoleClock, Workflow};
 use crate::outcome::Rejection;
 use crate::stored_text;
 use crate::unsettled::Unsettled;
 use crate::value::{ConfigValue, ValueType};
 use crate::verdict::OverrideImpact;
 
+pub(crate) use self::compute::Descendants;
 pub use self::compute::inheriting_descendants;
 pub(crate) use self::protection::find_deploy_heirs;
 pub use self::protection::is_protected;
@@ -145,7 +147,9 @@ pub struct ViewEffect {
     /// How many namespaces of `lineage` provide values after the edit.
     layer_count: usize,
     /// The namespaces whose schemas apply after the edit, with their settings after the edit.
-    schema_owners: Vec<Arc<ConfigNamespace>>,
+    schema_owners: Arc<[Arc<ConfigNamespace>]>,
+    /// The effective workflow of `lineage`.
+    workflow: Workflow,
     /// The effect on each edited key in the edited namespace, in key order. All views share this list.
     base_keys: Arc<[KeyEffect]>,
     /// The keys that this namespace, or one between it and the edited namespace, overrides. Keyed by index into
@@ -212,12 +216,14 @@ impl ViewEffect {
     }
 }
 
-/// How an edit changes the effective views of its namespace and of the descendants that inherit from it.
+/// An edit's *effect*: how it changes the effective views of its namespace and of the descendants that inherit from it.
 #[derive(Clone, Debug)]
 pub struct Effect {
     own: ViewEffect,
     /// Every descendant that inherits from the namespace, affected or not, in path order.
     descendants: Vec<ViewEffect>,
+    /// See [`Descendants::isolated`].
+    isolated: Vec<NamespacePath>,
     /// The inherited value of each key that the edit adds to the namespace or removes from it.
     inherited: BTreeMap<ConfigKey, Origin>,
     /// For each key with temporary or failed changes, how the edit differs from the value beneath them.
@@ -234,6 +240,20 @@ pub struct Effect {
 }
 
 impl Effect {
+    /// Judges the temporary roles of the descendants by `clock`. The state that apply reads them from has none.
+    pub(crate) fn judge_roles_by(&mut self, clock: RoleClock) {
+        let has_temporary_roles = |view: &ViewEffect| !view.namespace.settings.governance.temporary_roles.is_empty();
+        if !self.descendants.iter().any(has_temporary_roles) {
+            return;
+        }
+        let above = self.own.lineage.len();
+        for view in &mut self.descendants {
+            for namespace in view.lineage.iter_mut().rev().skip(above) {
+                *namespace = Arc::clone(namespace).judged_by(clock);
+            }
+        }
+    }
+
     pub const fn own_view(&self) -> &ViewEffect {
         &self.own
     }
@@ -253,7 +273,19 @@ impl Effect {
         self.descendants.iter().filter(|view| self.affects(view))
     }
 
-    fn affects(&self, view: &ViewEffect) -> bool {
+    /// See [`Descendants::isolated`].
+    pub(crate) fn isolated(&self) -> &[NamespacePath] {
+        &self.isolated
+    }
+
+    /// Returns whether the edit does to `view` exactly what it does to the edited namespace's, as for most descendants.
+    pub(crate) fn changes_like_own_view(&self, view: &ViewEffect) -> bool {
+        view.has_no_overrides()
+            && view.unshielded.is_empty()
+            && self.overrides_reach(view) == self.overrides_reach(&self.own)
+    }
+
+    pub(crate) fn affects(&self, view: &ViewEffect) -> bool {
         view.changes().next().is_some() || self.overrides_reach(view)
     }
 

@@ -145,7 +145,7 @@ pub struct VersionHead {
     pub position: LogPosition,
 }
 
-/// Where an effective value is stored.
+/// An *origin*: the namespace and version that give a key its effective value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Origin {

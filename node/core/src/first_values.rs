@@ -9,7 +9,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 
 const LABEL_PREFIX: &str = "confman.io/first-values-";
 /// The operator names further keys as these are published.
-const MAX_LABELS: usize = 32;
+pub const MAX_LABELS: usize = 32;
 
 /// A key, with the namespace that is to publish it: that of the view, or an ancestor.
 pub type AwaitedKey = (NamespacePath, ConfigKey);

@@ -1,8 +1,8 @@
 //! Decides which namespace owns a Consul folder. The path `a/http/rule` can name the nested key `http/rule` of `/a`, or
-//! the key `rule` of `/a/http`.
+//! the key `rule` of `/a/http`. Here `http/` is a *folder*, and `/a` is its *holder*.
 //!
 //! The deepest namespace on the path owns it, with one exception: a namespace that was created over an ancestor's keys
-//! waits until the ancestor has deleted them all. So creating it changes nothing for readers, and the handover is an
+//! waits until the ancestor has deleted them all. So creating it changes nothing for readers, and the *handover* is an
 //! ordinary change of the ancestor's values, with its reviews, rollout and undo.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,4 @@
-//! Holds: the schedule or freeze that delays publishing an approved request.
+//! *Holds*: the schedule or freeze that delays publishing an approved request.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,14 +1,14 @@
 //! Validated identifiers and timestamps. They are parsed once at the boundary and trusted from then on.
 //!
-//! Clones of a path, key or request ID share their text, because a publish copies them for every row and ledger.
+//! A publish copies paths, keys and request IDs for every row and ledger, so a clone never allocates: short text is
+//! inline, and long text is shared.
 
 use std::borrow::{Borrow, Cow};
 use std::fmt;
-use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use crate::text::is_invisible;
+use crate::text::{SmolStr, is_invisible};
 
 pub(crate) mod nested;
 mod period;
@@ -30,13 +30,13 @@ pub enum IdError {
     },
     #[error("the path has {actual} segments, the limit is {limit}")]
     TooDeep { actual: usize, limit: usize },
-    #[error("{what} {given:?} must match {shape}")]
+    #[error("{what} {given:?} must be {shape}")]
     Shape {
         /// The kind of identifier, for the message.
         what: &'static str,
         /// The offending text, cut to 64 characters.
         given: String,
-        /// The required pattern, as a regular expression.
+        /// The required form, in words.
         shape: &'static str,
     },
     #[error("the key {given:?} {reason}")]
@@ -48,8 +48,9 @@ pub enum IdError {
     },
 }
 
-const SEGMENT_PATTERN: &str = "[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?";
-const ID_PATTERN: &str = "[A-Za-z0-9_-]{1,64}";
+const SEGMENT_FORMAT: &str =
+    "1 to 63 lower-case letters, digits, dots, dashes or underscores, with a letter or digit at each end";
+const ID_FORMAT: &str = "1 to 64 letters, digits, dashes or underscores";
 
 fn format_error(what: &'static str, given: &str, shape: &'static str) -> IdError {
     IdError::Shape {
@@ -62,7 +63,7 @@ fn format_error(what: &'static str, given: &str, shape: &'static str) -> IdError
 /// Path of a config namespace: `/` or `/teams/payments`. At most 16 segments and 512 bytes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
-pub struct NamespacePath(Arc<str>);
+pub struct NamespacePath(SmolStr);
 
 /// Lets a map keyed by path be queried with a path prefix without allocating. Order and hash are those of the string.
 impl Borrow<str> for NamespacePath {
@@ -76,7 +77,7 @@ impl NamespacePath {
     pub const MAX_SEGMENTS: usize = 16;
 
     pub fn root() -> Self {
-        Self(Arc::from("/"))
+        Self(SmolStr::new_inline("/"))
     }
 
     /// Parses `/` or `/segment/segment…`; no trailing slash, no empty segment, no `.` or `..`.
@@ -100,8 +101,8 @@ impl NamespacePath {
             });
         }
         match rest.split('/').find(|segment| !is_segment(segment)) {
-            Some(bad) => Err(format_error("path segment", bad, SEGMENT_PATTERN)),
-            None => Ok(Self(Arc::from(text))),
+            Some(bad) => Err(format_error("path segment", bad, SEGMENT_FORMAT)),
+            None => Ok(Self(SmolStr::new(text))),
         }
     }
 
@@ -124,7 +125,7 @@ impl NamespacePath {
         match (self.is_root(), cut) {
             (true, _) => None,
             (false, 0) => Some(Self::root()),
-            (false, cut) => Some(Self(Arc::from(&self.0[..cut]))),
+            (false, cut) => Some(Self(SmolStr::new(&self.0[..cut]))),
         }
     }
 
@@ -155,11 +156,8 @@ impl NamespacePath {
 
     /// The full path of `key` in this namespace.
     pub fn join(&self, key: &ConfigKey) -> String {
-        if self.is_root() {
-            format!("/{key}")
-        } else {
-            format!("{self}/{key}")
-        }
+        let separator = if self.is_root() { "" } else { "/" };
+        [self.as_str(), separator, key.as_str()].concat()
     }
 
     /// Splits into the parent and the last segment; `None` for `/`. The segment may name a key: see
@@ -174,7 +172,7 @@ impl NamespacePath {
 /// The name of a value: 1 to 253 bytes of visible characters and inner spaces, without `/`, and neither `.` nor `..`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
-pub struct ConfigKey(Arc<str>);
+pub struct ConfigKey(SmolStr);
 
 impl ConfigKey {
     pub const MAX_BYTES: usize = 253;
@@ -189,7 +187,7 @@ impl ConfigKey {
             });
         }
         match invalid_key_reason(text) {
-            None => Ok(Self(Arc::from(text))),
+            None => Ok(Self(SmolStr::new(text))),
             Some(reason) => Err(IdError::Key {
                 given: nested::to_shown(text).chars().take(64).collect(),
                 reason,
@@ -251,7 +249,7 @@ impl ClusterId {
         if is_id(text) {
             Ok(Self(text.to_owned()))
         } else {
-            Err(format_error("cluster id", text, ID_PATTERN))
+            Err(format_error("cluster id", text, ID_FORMAT))
         }
     }
 
@@ -271,14 +269,14 @@ impl ClusterId {
 /// `[A-Za-z0-9_-]`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
-pub struct RequestId(Arc<str>);
+pub struct RequestId(SmolStr);
 
 impl RequestId {
     pub fn parse(text: &str) -> Result<Self, IdError> {
         if is_id(text) {
-            Ok(Self(Arc::from(text)))
+            Ok(Self(SmolStr::new(text)))
         } else {
-            Err(format_error("publish request id", text, ID_PATTERN))
+            Err(format_error("publish request id", text, ID_FORMAT))
         }
     }
 
@@ -397,7 +395,7 @@ impl Timestamp {
     pub fn parse(text: &str) -> Result<Self, IdError> {
         text.parse::<jiff::Timestamp>()
             .map(|time| Self::from_millis(time.as_millisecond()))
-            .map_err(|_| format_error("time", text, "RFC 3339, like 2026-01-31T12:00:00.000Z"))
+            .map_err(|_| format_error("time", text, "in RFC 3339 form, such as 2026-01-31T12:00:00Z"))
     }
 }
 

@@ -220,6 +220,38 @@ pub fn pointer_token(name: &str) -> String {
     format!("/{}", name.replace('~', "~0").replace('/', "~1"))
 }
 
+/// Resolves the JSON escapes in any text, or returns `None` if it has no backslash. Unlike a JSON parser, it leaves a
+/// malformed escape as it is.
+pub fn unescape(mut text: &str) -> Option<String> {
+    if !text.contains('\\') {
+        return None;
+    }
+    let mut units = Vec::with_capacity(text.len());
+    while let Some((before, after)) = text.split_once('\\') {
+        units.extend(before.encode_utf16());
+        let (unit, rest) = parse_escape(after).unwrap_or((u16::from(b'\\'), after));
+        units.push(unit);
+        text = rest;
+    }
+    units.extend(text.encode_utf16());
+    Some(String::from_utf16_lossy(&units))
+}
+
+/// Parses what follows a backslash into a UTF-16 code unit and the remaining text.
+fn parse_escape(text: &str) -> Option<(u16, &str)> {
+    let byte = match text.bytes().next()? {
+        b'u' => return Some((u16::from_str_radix(text.get(1..5)?, 16).ok()?, text.get(5..)?)),
+        b'b' => 0x08,
+        b'f' => 0x0c,
+        b'n' => b'\n',
+        b'r' => b'\r',
+        b't' => b'\t',
+        literal @ (b'"' | b'\\' | b'/') => literal,
+        _ => return None,
+    };
+    Some((u16::from(byte), text.get(1..)?))
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -267,6 +299,18 @@ mod tests {
             &deep,
         ] {
             assert_eq!(Json::parse(bad), None, "{bad}");
+        }
+    }
+
+    #[test]
+    fn escapes_are_resolved_once() {
+        for (json, expected) in [
+            (r#"{"a\"b":"C:\\new\n\u001b"}"#, Some("{\"a\"b\":\"C:\\new\n\u{1b}\"}")),
+            (r"\ud83d\uDE00", Some("😀")),
+            (r#"{"a":1}"#, None),
+            (r"\ü \u12\", Some(r"\ü \u12\")),
+        ] {
+            assert_eq!(unescape(json).as_deref(), expected, "{json}");
         }
     }
 

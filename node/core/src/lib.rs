@@ -6,9 +6,9 @@
 //!
 //! The main records are in `namespace`, `entry`, `publish_request` and `audit`. `stamp` defines the signed attestations
 //! that carry a Kubernetes user's identity, and `effect` computes how a change reaches inheriting namespaces.
-//! Throughout the crate, a *lineage* is a namespace followed by its existing ancestors, nearest first.
 
 pub mod access;
+pub mod access_loss;
 pub mod api_key;
 pub mod apply;
 pub mod audit;
@@ -29,17 +29,20 @@ pub mod effect;
 pub mod effective;
 pub mod entry;
 mod erasure;
+pub mod exception;
 pub mod first_values;
 pub mod folder_owner;
 pub mod hold;
 pub mod idempotency;
 pub mod identity;
 pub mod ids;
+pub mod inherited;
 pub mod json;
 pub mod log_time;
 pub mod login;
 pub mod loosening;
 pub mod managed_keys;
+mod manual_change;
 pub mod memory;
 pub mod namespace;
 pub mod obstacles;

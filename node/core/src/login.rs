@@ -5,6 +5,7 @@
 //! bearer token: `confman-login.STAMP.PROOF`, each part JSON in unpadded base64url.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -16,6 +17,7 @@ use crate::canonical_json::canonical_json;
 use crate::cluster::StampKey;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, Timestamp};
+use crate::namespace::{ConfigNamespace, effective_workflow, iter_lineage};
 use crate::principal::{Actor, Principal};
 use crate::proposal::Command;
 use crate::stamp::{Signed, StampedUser, Statement, stamp_digest};
@@ -239,6 +241,13 @@ fn decode_part<T: DeserializeOwned>(part: &str) -> Result<T, LoginTokenError> {
 
 pub fn derive_public_key(private_key: &[u8; 32]) -> [u8; 32] {
     SigningKey::from_bytes(private_key).verifying_key().to_bytes()
+}
+
+/// Returns whether a Kubernetes login may submit a request without an object in the first namespace of `lineage`. RBAC
+/// has no say in that, so a workflow must list the HTTP channel: its being open by default is not enough.
+pub fn allows_submission(lineage: &[Arc<ConfigNamespace>]) -> bool {
+    let channels = effective_workflow(iter_lineage(lineage)).channels;
+    channels.is_some_and(|channels| channels.http)
 }
 
 /// Returns whether a Kubernetes login may always issue `command`: drafts, comments, rollouts, activations and

@@ -8,7 +8,7 @@ use crate::digest::Digest;
 use crate::principal::Principal;
 use crate::stored_text::{self, HasText, StoredText, marks};
 
-/// One way in which a governance change weakens the rules.
+/// A *loosening*: one way in which a governance change weakens a safeguard, such as granting a role.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Loosening {

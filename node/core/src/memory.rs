@@ -15,7 +15,7 @@ use crate::digest::Digest;
 use crate::entry::{ConfigEntry, Draft, Version, VersionHead};
 use crate::idempotency::IdempotencyRecord;
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
-use crate::namespace::{ConfigNamespace, SchemaReference};
+use crate::namespace::{ConfigNamespace, RoleClock, SchemaReference};
 use crate::publish_request::PublishRequest;
 use crate::snapshot::{NamespaceMap, descendant_namespaces};
 use crate::state::{Change, Occupant, SettingsRecord, StateView, StoredSchema};
@@ -63,12 +63,8 @@ impl MemoryState {
     fn apply_change(&mut self, change: Change) {
         match change {
             Change::PutCluster(record) => self.cluster = Some(Arc::new(record)),
-            Change::PutStampKey(key) => {
-                self.stamp_keys.insert(key.key_id.clone(), key);
-            }
-            Change::PutNonce { nonce, request_id } => {
-                self.nonces.insert(nonce, request_id);
-            }
+            Change::PutStampKey(key) => drop(self.stamp_keys.insert(key.key_id.clone(), key)),
+            Change::PutNonce { nonce, request_id } => drop(self.nonces.insert(nonce, request_id)),
             Change::PutAppliedSpec {
                 kubernetes_namespace,
                 name,
@@ -80,7 +76,8 @@ impl MemoryState {
             }
 
             Change::PutNamespace(namespace) => {
-                Arc::make_mut(&mut self.namespaces).insert(namespace.path.clone(), Arc::new(*namespace));
+                let namespace = Arc::new(*namespace).judged_by(RoleClock::Unset);
+                Arc::make_mut(&mut self.namespaces).insert(namespace.path.clone(), namespace);
             }
             Change::PutClaim {
                 kubernetes_namespace,
@@ -162,7 +159,9 @@ impl MemoryState {
             }
 
             // These rows only serve queries. Apply never reads them, so they are not stored here.
-            Change::ListInheritedEvent { .. }
+            Change::PutInheritedEvents(_)
+            | Change::MarkLifetime { .. }
+            | Change::ListInheritedEvent { .. }
             | Change::ListInheritedRun { .. }
             | Change::PutManagedKeys(_)
             | Change::DeleteManagedKeys { .. } => {}
@@ -359,6 +358,11 @@ impl StateView for MemoryState {
         Ok(self.drafts.keys().any(|(namespace, _)| namespace == path))
     }
 
+    fn draft_keys(&self, path: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, Infallible> {
+        let own = self.drafts.keys().filter(|(namespace, _)| namespace == path);
+        Ok(own.take(limit).map(|(_, key)| key.clone()).collect())
+    }
+
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, Infallible> {
         Ok(self.entries.contains_key(path))
     }
@@ -393,6 +397,14 @@ impl StateView for MemoryState {
 
     fn api_key(&self, name: &str) -> Result<Option<ApiKeyRecord>, Infallible> {
         Ok(self.api_keys.get(name).cloned())
+    }
+
+    fn api_keys_within(&self, path: &NamespacePath) -> Result<Vec<ApiKeyRecord>, Infallible> {
+        let is_within = |key: &&ApiKeyRecord| {
+            let scope = key.governing_namespace();
+            scope == *path || scope.is_below(path)
+        };
+        Ok(self.api_keys.values().filter(is_within).cloned().collect())
     }
 
     fn delivery(&self, id: &str) -> Result<Option<Delivery>, Infallible> {

@@ -5,9 +5,10 @@ mod document;
 mod fields;
 mod freeze;
 mod json;
-mod ledger;
 mod lineage;
 pub(crate) mod rollout_record;
+mod temporary_role;
+mod used_pull_requests;
 mod workflow;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,14 +36,15 @@ pub use self::freeze::Freeze;
 use self::json::GovernanceJson;
 pub use self::json::WorkflowSettings;
 pub(crate) use self::lineage::effective_retention;
-pub(crate) use self::lineage::is_new_right;
+pub(crate) use self::lineage::{admin_end, is_authorized_permanently, is_new_right, overseeing_lineage};
 pub use self::lineage::{
     approver_rules, effective_channels, effective_workflow, grants_new_right, inheritance_chain, is_authorized,
-    iter_lineage, schema_lineage, strongest_role,
+    iter_lineage, role_chain, role_end, schema_lineage, strongest_role,
 };
+pub use self::temporary_role::{RoleClock, TemporaryRole};
 pub use self::workflow::{Channel, Channels, OmittedFields, PublishMode, RollbackMode, WarningMode, Workflow};
-pub(crate) use ledger::RejectedValue;
-pub use ledger::UsedPullRequests;
+pub(crate) use used_pull_requests::RejectedValue;
+pub use used_pull_requests::UsedPullRequests;
 
 /// The label that holds the total soak time of a namespace's longest rollout. The operator sets it, and nodes reject a
 /// request with `autoUndo` whose undo window is not longer than that.
@@ -113,7 +115,7 @@ pub struct SchemaReference {
     pub revision: u64,
 }
 
-/// The `ConfigNamespace` object that manages a namespace.
+/// A namespace's *claim*: the `ConfigNamespace` object that manages it, which keeps others from declaring its path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Claim {
@@ -168,9 +170,16 @@ pub struct Governance {
     /// even if this is false.
     #[cfg_attr(feature = "openapi", schema(required = false, default = true))]
     pub inherit: bool,
+    /// Whether the namespace inherits roles. If false, it still inherits values, schemas and workflow, and root admins
+    /// keep their role.
+    #[cfg_attr(feature = "openapi", schema(required = false, default = true))]
+    pub inherit_roles: bool,
     /// Role assignments.
     #[cfg_attr(feature = "openapi", schema(value_type = crate::openapi::RolesSchema, required = false))]
     pub roles: RoleAssignments,
+    /// Roles that end by themselves: at most 64.
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<TemporaryRole>, required = false))]
+    pub temporary_roles: BTreeSet<TemporaryRole>,
     /// Approval rules for changes. Default: inherited from the ancestors.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<WorkflowSettings>))]
     pub workflow: Option<Workflow>,
@@ -195,7 +204,9 @@ impl Governance {
         Self {
             owner: None,
             inherit: true,
+            inherit_roles: true,
             roles: RoleAssignments::new(),
+            temporary_roles: BTreeSet::new(),
             workflow: None,
             review_rules: ReviewRules::default(),
             schema: None,
@@ -203,6 +214,23 @@ impl Governance {
             goes_with_object: false,
             freeze: None,
         }
+    }
+
+    /// Returns whether the roles of the ancestors apply here, which either of two settings can prevent.
+    pub const fn gets_roles_from_above(&self) -> bool {
+        self.inherit && self.inherit_roles
+    }
+
+    /// Everyone whom a role names, even one that has ended. A subject can appear more than once.
+    pub fn subjects(&self) -> impl Iterator<Item = &Principal> {
+        let temporary = self.temporary_roles.iter().map(|grant| &grant.subject);
+        self.roles.values().flatten().chain(temporary)
+    }
+
+    /// The permanent roles, and the temporary ones that have not ended at `time`.
+    pub fn roles_at(&self, time: Timestamp) -> RoleAssignments {
+        let lasting = self.temporary_roles.iter().filter(|grant| !grant.has_ended(time));
+        join_roles(&self.roles, lasting)
     }
 
     /// The stored schema that `self` binds and `before` did not. The user who binds it must be allowed to read it,
@@ -225,6 +253,18 @@ impl Governance {
             Some(_) | None => None,
         }
     }
+}
+
+/// The `permanent` roles together with the `temporary` ones.
+pub(crate) fn join_roles<'a>(
+    permanent: &RoleAssignments,
+    temporary: impl IntoIterator<Item = &'a TemporaryRole>,
+) -> RoleAssignments {
+    let mut roles = permanent.clone();
+    for grant in temporary {
+        roles.entry(grant.role).or_default().insert(grant.subject.clone());
+    }
+    roles
 }
 
 impl NamespaceSettings {
@@ -302,6 +342,7 @@ impl Governance {
     pub(crate) const MAX_OWNER_BYTES: usize = 256;
     /// Maximum subjects in a namespace's role assignments, summed over all roles.
     pub(crate) const MAX_SUBJECTS: usize = 256;
+    pub(crate) const MAX_TEMPORARY_ROLES: usize = 64;
 }
 
 impl fmt::Display for Claim {
@@ -333,7 +374,7 @@ pub struct ConfigNamespace {
     #[serde(default)]
     pub governance_request: Option<RequestId>,
     /// Only pull requests that were merged later can approve a request. Advances when `workflow.pullRequests` is set,
-    /// when a rejection does not fit into the ledger, and past the pull requests of each published request.
+    /// when a rejection does not fit into [`UsedPullRequests`], and past the pull requests of each published request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pull_requests_merged_after: Option<Timestamp>,
     /// This is not serialized with the namespace, because released operators would reject it.
@@ -352,6 +393,9 @@ pub struct ConfigNamespace {
     /// Set while the namespace has lost its object, from cluster version 10 on. Released operators would reject it.
     #[serde(skip)]
     pub released: Option<Arc<ReleasedClaim>>,
+    /// See [`Self::judged_by`].
+    #[serde(skip)]
+    pub role_clock: RoleClock,
 }
 
 impl ConfigNamespace {
@@ -425,22 +469,55 @@ impl ConfigNamespace {
         Some((&released.claim, released.grants_end_at?))
     }
 
-    pub(crate) fn ledger(&self) -> UsedPullRequests {
+    pub(crate) fn used_pull_requests(&self) -> UsedPullRequests {
         self.pull_request_ledger.as_deref().cloned().unwrap_or_default()
     }
 
-    pub(crate) fn with_ledger(&self, ledger: UsedPullRequests) -> Self {
+    pub(crate) fn with_used_pull_requests(&self, used: UsedPullRequests) -> Self {
         Self {
-            pull_request_ledger: Some(Arc::new(ledger)),
+            pull_request_ledger: Some(Arc::new(used)),
             ..self.clone()
         }
     }
 
+    /// This namespace with its temporary roles judged by `clock`. It is copied only if it has any.
+    #[must_use]
+    pub fn judged_by(mut self: Arc<Self>, clock: RoleClock) -> Arc<Self> {
+        if !self.settings.governance.temporary_roles.is_empty() {
+            Arc::make_mut(&mut self).role_clock = clock;
+        }
+        self
+    }
+
+    /// The temporary roles that this namespace itself assigns to `actor`, and that have not ended.
+    pub(crate) fn temporary_roles_of<'a>(&'a self, actor: &'a Actor) -> impl Iterator<Item = &'a TemporaryRole> {
+        let is_in_force = move |grant: &TemporaryRole| match self.role_clock {
+            RoleClock::Unset => false,
+            RoleClock::Log(time) => !grant.has_ended(time),
+            // A role that had ended when it was stored needed no approval, so a slow clock must not revive it.
+            RoleClock::Node(now) => !grant.has_ended(now().max(self.updated_at)),
+        };
+        self.settings.governance.temporary_roles.iter().filter(move |grant| {
+            (grant.subject == actor.principal || actor.groups.contains(&grant.subject)) && is_in_force(grant)
+        })
+    }
+
+    /// Returns whether this namespace itself assigns exactly `role` to `actor`, without an end.
+    pub(crate) fn assigns_permanently(&self, role: Role, actor: &Actor) -> bool {
+        let subjects = self.settings.governance.roles.get(&role);
+        subjects.is_some_and(|subjects| actor.is_among(subjects))
+    }
+
     /// The strongest role that this namespace itself assigns to `actor`.
     fn own_role(&self, actor: &Actor) -> Option<Role> {
+        let temporary = self.temporary_roles_of(actor).map(|grant| grant.role).max();
+        self.own_permanent_role(actor).max(temporary)
+    }
+
+    fn own_permanent_role(&self, actor: &Actor) -> Option<Role> {
         let strongest_first = self.settings.governance.roles.iter().rev();
-        let mut held = strongest_first.filter(|(_, subjects)| actor.is_among(subjects));
-        held.next().map(|(role, _)| *role)
+        let mut assigned = strongest_first.filter(|(_, subjects)| actor.is_among(subjects));
+        assigned.next().map(|(role, _)| *role)
     }
 }
 

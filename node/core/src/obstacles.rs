@@ -13,7 +13,7 @@ use crate::access::{Action, Role};
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
 use crate::identity::{CERTIFICATE_REALM, Identity};
-use crate::namespace::{ConfigNamespace, approver_rules, effective_workflow, is_authorized, iter_lineage};
+use crate::namespace::{ConfigNamespace, approver_rules, effective_workflow, is_authorized_permanently, iter_lineage};
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::review_rules::ApproverRule;
 
@@ -94,12 +94,12 @@ fn count_machines<'a>(subjects: impl IntoIterator<Item = &'a Principal>, identit
     count
 }
 
-/// The subjects whose role allows `action` in the first namespace of `lineage`.
+/// The subjects whose permanent role allows `action` in the first namespace of `lineage`.
 pub(crate) fn authorized_subjects(lineage: &[Arc<ConfigNamespace>], action: Action) -> BTreeSet<&Principal> {
     let assigned = lineage
         .iter()
         .flat_map(|it| it.settings.governance.roles.values().flatten());
-    let is_allowed = |it: &&Principal| is_authorized(iter_lineage(lineage), &Actor::new((*it).clone()), action);
+    let is_allowed = |it: &&Principal| is_authorized_permanently(lineage, &Actor::new((*it).clone()), action);
     assigned.filter(is_allowed).collect()
 }
 

@@ -114,4 +114,5 @@ pub enum Outcome {
     /// The deploy was published or withdrawn, now or earlier, or there was nothing to withdraw.
     DeployRecorded,
     ManagedKeysRecorded,
+    ManualChangeRecorded,
 }

@@ -5,6 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize, Serializer};
 
+use crate::text::SmolStr;
+
 /// The default realm, for users that a Kubernetes API server authenticated.
 pub const KUBERNETES_REALM: &str = "kubernetes";
 
@@ -26,9 +28,9 @@ pub enum PrincipalKind {
 pub struct Principal {
     pub kind: PrincipalKind,
     /// The source of the login: [`KUBERNETES_REALM`] for stamped users. Ignored for service accounts and keys.
-    pub realm: String,
+    pub realm: SmolStr,
     /// Name within the realm, 1 to 256 bytes without control characters.
-    pub name: String,
+    pub name: SmolStr,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -56,8 +58,8 @@ impl Principal {
     pub fn user(name: &str) -> Self {
         Self {
             kind: PrincipalKind::User,
-            realm: KUBERNETES_REALM.to_owned(),
-            name: name.to_owned(),
+            realm: KUBERNETES_REALM.into(),
+            name: name.into(),
         }
     }
 
@@ -65,16 +67,16 @@ impl Principal {
     pub fn group(name: &str) -> Self {
         Self {
             kind: PrincipalKind::Group,
-            realm: KUBERNETES_REALM.to_owned(),
-            name: name.to_owned(),
+            realm: KUBERNETES_REALM.into(),
+            name: name.into(),
         }
     }
 
     pub fn api_key(name: &str) -> Self {
         Self {
             kind: PrincipalKind::ApiKey,
-            realm: KUBERNETES_REALM.to_owned(),
-            name: name.to_owned(),
+            realm: KUBERNETES_REALM.into(),
+            name: name.into(),
         }
     }
 
@@ -86,8 +88,8 @@ impl Principal {
         {
             Some((namespace, name)) => Self {
                 kind: PrincipalKind::ServiceAccount,
-                realm: KUBERNETES_REALM.to_owned(),
-                name: format!("{namespace}/{name}"),
+                realm: KUBERNETES_REALM.into(),
+                name: format!("{namespace}/{name}").into(),
             },
             None => Self::user(username),
         }
@@ -120,8 +122,8 @@ impl Principal {
         }
         Ok(Self {
             kind,
-            realm: realm.to_owned(),
-            name: name.to_owned(),
+            realm: realm.into(),
+            name: name.into(),
         })
     }
 
@@ -190,7 +192,7 @@ pub struct Actor {
     #[serde(default)]
     pub groups: BTreeSet<Principal>,
     #[serde(default)]
-    pub ip: Option<String>,
+    pub ip: Option<SmolStr>,
 }
 
 impl Actor {

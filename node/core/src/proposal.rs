@@ -9,6 +9,7 @@ use crate::access::Role;
 use crate::api_key::ApiKeyRecord;
 use crate::cluster::FIRST_VERSION;
 use crate::cluster_version::{Feature, MIN_SERVING_VERSION};
+use crate::digest::Digest;
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Period, Timestamp};
 use crate::managed_keys::ManagedKeys;
@@ -16,6 +17,7 @@ use crate::namespace::{Claim, NamespaceSettings};
 use crate::principal::Actor;
 use crate::stamp::{GovernanceStatement, Signed};
 use crate::sweep::Sweep;
+use crate::text::SmolStr;
 use crate::verdict::Verdict;
 use crate::webhook::DeliveryResult;
 
@@ -27,6 +29,7 @@ mod request;
 mod rollout;
 mod sweep;
 
+pub use crate::manual_change::{ManualAction, RecordManualChange};
 pub use cluster::{
     AddStampKey, GovernCluster, InitialiseCluster, RegisterStampKey, ResetTime, RetireStampKey, SetIdentity,
 };
@@ -53,7 +56,7 @@ pub struct Proposal {
     /// The leader's wall clock. Apply uses the last audit event's time if that is later.
     pub proposed_at: Timestamp,
     /// W3C trace ID (32 hex digits) of the HTTP request, copied into the audit event.
-    pub trace_id: Option<String>,
+    pub trace_id: Option<SmolStr>,
     /// Set if the client sent an `Idempotency-Key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idempotency: Option<Idempotency>,
@@ -74,7 +77,7 @@ pub enum Command {
     DeclareNamespace(DeclareNamespace),
     ReleaseNamespace(ReleaseNamespace),
     SubmitRequest(SubmitRequest),
-    /// Records an approval. The last required one publishes the request, unless it waits for a publisher or is held.
+    /// Records an approval. The last required one publishes the request, unless it waits for a publisher or a hold.
     ApproveRequest(ReviewRequest),
     /// Rejects a request, which is final.
     RejectRequest(ReviewRequest),
@@ -141,6 +144,7 @@ pub enum Command {
     WithdrawDeploy(WithdrawDeploy),
     /// Records which keys a `ConfigSet` manages. Not audited.
     RecordManagedKeys(RecordManagedKeys),
+    RecordManualChange(RecordManualChange),
     /// Stands in for [`Self::PutEntry`] in a simulated next release, to test clusters with mixed versions.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
@@ -153,8 +157,22 @@ impl Command {
             Self::RaiseClusterVersion(_) => FIRST_VERSION,
             Self::InitialiseCluster(command) => command.starting_cluster_version().max(MIN_SERVING_VERSION),
             Self::ReleaseNamespace(command) if command.grace.is_some() => Feature::EndedGrants.version(),
+            Self::RecordManualChange(_) => Feature::AuditedExceptions.version(),
+            Self::DeleteNamespace(command) if command.is_recursive => Feature::RecursiveDeletion.version(),
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => crate::cluster::NEWEST_VERSION + 1,
+            Self::DeclareNamespace(DeclareNamespace { settings, .. })
+            | Self::PutNamespace(PutNamespace { settings, .. })
+                if !settings.governance.temporary_roles.is_empty() =>
+            {
+                Feature::TemporaryRoles.version()
+            }
+            Self::DeclareNamespace(DeclareNamespace { settings, .. })
+            | Self::PutNamespace(PutNamespace { settings, .. })
+                if !settings.governance.inherit_roles =>
+            {
+                Feature::OwnRoles.version()
+            }
             Self::DeclareNamespace(DeclareNamespace { settings, .. })
             | Self::PutNamespace(PutNamespace { settings, .. })
                 if settings.governance.roles.contains_key(&Role::SecretReader) =>
@@ -263,6 +281,7 @@ impl Command {
             | Self::ResetTime(_)
             | Self::PublishDeploy(_)
             | Self::WithdrawDeploy(_)
+            | Self::RecordManualChange(_)
             | Self::RecoverCluster(_) => true,
 
             Self::FinishSweep(command) => !matches!(command.sweep, Sweep::Retention),
@@ -346,6 +365,7 @@ impl Command {
             | Self::PublishDeploy(_)
             | Self::WithdrawDeploy(_)
             | Self::RecordManagedKeys(_)
+            | Self::RecordManualChange(_)
             | Self::RaiseClusterVersion(_) => None,
         }
     }
@@ -423,7 +443,8 @@ pub struct PutNamespace {
     pub expected_revision: Option<u64>,
 }
 
-/// Deletes a config namespace that has no live keys, drafts, descendants or open requests.
+/// Deletes a config namespace that has no live keys, drafts, descendants or open requests, or requests its deletion
+/// with all of these.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DeleteNamespace {
@@ -432,6 +453,11 @@ pub struct DeleteNamespace {
     /// The revision that the caller expects. `None` skips the check.
     #[serde(default)]
     pub expected_revision: Option<u64>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_recursive: bool,
+    /// The digest of the subtree as the caller has seen it. `None` skips the check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subtree_digest: Option<Digest>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

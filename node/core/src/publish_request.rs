@@ -19,6 +19,7 @@ mod governance;
 mod inheritance;
 mod publishing;
 mod requirements;
+mod subtree;
 mod temporary;
 mod undo;
 
@@ -28,6 +29,7 @@ pub use governance::{ClusterChange, GovernanceChange, SettingsChange, SettingsSc
 pub use inheritance::Inheritance;
 pub use publishing::PublishingOptions;
 pub use requirements::{RequiredRule, Requirements};
+pub use subtree::{Subtree, SubtreeNamespace};
 pub use temporary::{StandbyProblem, TemporaryState};
 pub use undo::UndoRecord;
 
@@ -294,8 +296,8 @@ pub struct PublishRequest {
     pub options: PublishingOptions,
     /// True if the request is approved and waits only for a [`crate::hold::Hold`]. The leader publishes it when the
     /// hold ends.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_held: bool,
+    #[serde(rename = "isHeld", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_delayed: bool,
     /// Set once the request is undone; its state stays `Published`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undone: Option<Box<UndoRecord>>,

@@ -1,7 +1,5 @@
 //! Who may approve a request, whose approvals count, and how many are needed, under the current policy and roles.
 //!
-//! A lineage is the request's namespace and its existing ancestors, nearest first, ending with `/`.
-//!
 //! Contributors are the requester and the other authors of a change; their approvals do not count. An alias maps a
 //! login to a person, so that two logins of one person count once. Native approvals are those given in Confman, and
 //! evidence is the record of the verified pull requests, whose approvals can count too. Start reading at
@@ -13,7 +11,7 @@ use std::sync::Arc;
 use crate::access::Action;
 use crate::identity::Identity;
 use crate::ids::NamespacePath;
-use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};
+use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage, overseeing_lineage};
 use crate::obstacles::{People, authorized_subjects, count_named};
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::publish_request::{
@@ -26,6 +24,7 @@ pub(crate) mod deploy_floor;
 pub(crate) mod machines;
 pub(crate) mod new_admins;
 mod own_approval;
+mod required_admins;
 pub(crate) mod unreviewed;
 mod writers;
 
@@ -34,6 +33,7 @@ pub use deploy_floor::floor_to_approve;
 pub use machines::{is_key_of_contributor, rules_for_machine};
 pub use new_admins::describe_awaited_admins;
 pub use own_approval::{OwnApproval, assess_approval, is_waiting_for};
+pub use required_admins::{AwaitedAdmins, awaited_admins};
 pub use unreviewed::authors_needing_review;
 
 /// The approvals of a request that currently count, and how many it needs.
@@ -451,9 +451,6 @@ pub(crate) fn helps_unmet_rule(
 }
 
 /// Counts the approvals given in Confman.
-///
-/// A governance change needs an admin of the namespace and one of its parent, who may be the same person. On `/` it
-/// needs a second root admin.
 fn count_native_approvals(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
@@ -465,32 +462,12 @@ fn count_native_approvals(
     }
 
     let candidates = native_candidates(request, identity);
-    let approvers_with = |has_right: &dyn Fn(&Actor) -> bool| candidates.count(has_right);
     let may_review = |actor: &Actor| can_review(request, lineage, actor);
-    let (approvers, persons) = approvers_with(&may_review);
-
-    let has_admins = || {
-        let has_admin_of = |lineage| {
-            !approvers_with(&|actor| is_authorized(iter_lineage(lineage), actor, Action::Govern))
-                .0
-                .is_empty()
-        };
-        has_admin_of(lineage) && has_admin_of(parent_lineage(lineage).unwrap_or(lineage))
-    };
-
-    // Publishers may give only the extra approvals. Admins must still give those that every governance change needs.
-    // That is one admin, or two if a machine submitted the request.
-    let has_enough_admins = || {
-        let is_admin = |actor: &Actor| {
-            is_authorized(iter_lineage(lineage), actor, Action::Govern)
-                || is_authorized(
-                    iter_lineage(parent_lineage(lineage).unwrap_or(lineage)),
-                    actor,
-                    Action::Govern,
-                )
-        };
-        approvers_with(&is_admin).0.len() > usize::from(is_submitted_by_machine(request, identity))
-    };
+    // A recursive deletion stands for a request in each namespace, so the reviewers of all of them count.
+    let is_recursive = request.subtree().is_some();
+    let rules = &request.requirements.rules;
+    let reviews_below = |actor: &Actor| is_recursive && rules.iter().any(|it| it.is_met_from_below_by(actor));
+    let (approvers, persons) = candidates.count(&|actor| may_review(actor) || reviews_below(actor));
 
     let required = required_in_confman(request, lineage, identity);
     Approvals {
@@ -498,21 +475,15 @@ fn count_native_approvals(
         persons,
         // `has_human_writers` is true only if more than one approval is required, so at least one remains.
         required: required - u8::from(has_human_writers(request, lineage, identity)),
-        has_all_sides: match request.subject {
-            // An unreviewed request, or a recovery of root admins.
-            _ if required == 0 => true,
-            // `needs_admin` is true for a final value that overrides a descendant's, and for a governance change that
-            // alters values which need extra approvals. Publishers can review both, but not without admins.
-            Subject::Key(_) => !request.needs_admin() || has_admins(),
-            Subject::Governance(_) => has_admins() && (!request.needs_admin() || has_enough_admins()),
-        },
+        // An unreviewed request, or a recovery of root admins, needs no approval at all.
+        has_all_sides: required == 0 || required_admins::have_approved(request, lineage, identity),
         unmet_rules: unmet_rules(request.requirements.rules.iter(), &candidates, &may_review),
         missing_native: 0,
     }
 }
 
 /// Every role subject that may review `request`: people, and groups, since their members are not known here. Machines
-/// and contributors are left out.
+/// are left out, and so are contributors and the users who cannot be told apart from them.
 pub fn eligible_subjects(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
@@ -523,14 +494,17 @@ pub fn eligible_subjects(
     }
     let is_possible = |subject: &Principal| match subject.kind {
         PrincipalKind::User => {
-            identity.may_be_human(subject) && find_contributor_name(request, identity, subject).is_none()
+            identity.may_be_human(subject)
+                && find_contributor_name(request, identity, subject).is_none()
+                && find_namesake(request, identity, subject).is_none()
+                && check_distinguishable(request, identity, subject).is_ok()
         }
         PrincipalKind::Group => true,
         PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => false,
     };
     let assigned = lineage
         .iter()
-        .flat_map(|namespace| namespace.settings.governance.roles.values().flatten());
+        .flat_map(|namespace| namespace.settings.governance.subjects());
     let subjects: BTreeSet<&Principal> = assigned.collect();
     let from_below = request
         .requirements
@@ -545,6 +519,17 @@ pub fn eligible_subjects(
         .chain(from_below)
         .filter(is_possible)
         .collect()
+}
+
+/// Returns whether `subjects` could be `count` different people. A group can be any number.
+pub fn could_be_people(subjects: &BTreeSet<Principal>, count: u8, identity: &Identity) -> bool {
+    let rule = ApproverRule {
+        keys: Vec::new(),
+        subjects: subjects.clone(),
+        count,
+        machines: false,
+    };
+    count_named(&rule, &subjects.iter().collect(), People::new(identity)) >= usize::from(count)
 }
 
 /// Returns whether enough reviewers could still meet `required`, leaving out the contributors of `request`.
@@ -646,11 +631,10 @@ pub(crate) fn find_contributor_name(
             .iter()
             .chain(writers::of_every_part(request, identity))
     };
-    let persons: BTreeSet<_> = barred().map(|login| identity.resolve_person(login)).collect();
     let names = [identity.resolve_person(login), login.clone()];
     names
         .into_iter()
-        .find(|name| persons.contains(name) || barred().any(|other| other == name))
+        .find(|name| barred().any(|other| other == name || identity.resolve_person(other) == *name))
 }
 
 /// A name in a request that may be a reviewer's own in another spelling.
@@ -694,7 +678,7 @@ pub(crate) fn resolve_step_authors(identity: &Identity, step: &Step) -> BTreeSet
     Approval::from_step(step).resolve_authors(identity)
 }
 
-/// The lineage of the parent; `None` for `/`.
+/// The lineage whose admins approve as those of the parent; `None` for `/`.
 fn parent_lineage(lineage: &[Arc<ConfigNamespace>]) -> Option<&[Arc<ConfigNamespace>]> {
-    lineage.get(1..).filter(|above| !above.is_empty())
+    overseeing_lineage(lineage, 1)
 }

@@ -4,15 +4,13 @@
 //! what it replaced. An application is served the live state without the changes that it may not have yet, so its view
 //! is always the last good one plus whole changes.
 //!
-//! That list is the ledger, a `Rollout`, and each entry is a `WithheldChange`; `namespace/rollout_record.rs` explains
-//! their fields. An `Attempt` is one pass of some changes through the stages and the bake. A `RolloutScope` says which
-//! settings a ledger runs: `spec.rollout` for HTTP readers, the rollouts of projections, both, or only `spec.watch`. A
-//! `lineage` is a namespace and its ancestors, nearest first.
+//! That list is the ledger, a [`Rollout`], and each entry is a [`WithheldChange`]. A `RolloutScope` says which settings
+//! a ledger runs: `spec.rollout` for HTTP readers, the rollouts of projections, both, or only `spec.watch`.
 
 mod batch;
 mod change;
+mod earlier_values;
 mod fixes;
-mod held_values;
 mod hidden;
 mod ledger;
 mod legacy;
@@ -23,12 +21,12 @@ mod skipped;
 use std::net::IpAddr;
 
 pub use self::batch::{Batch, Choice, waits_for_ancestor};
-pub use self::held_values::HeldValues;
+pub use self::earlier_values::EarlierValues;
 pub(crate) use self::skipped::{skipped_row, untested_row};
 pub use self::skipped::{was_skipped, was_untested};
 use crate::ids::{NamespacePath, RequestId, Timestamp};
 pub use crate::namespace::rollout_record::{
-    Attempt, BaseVersions, HeldState, Promotion, Rollout, SelectedPod, TemporaryKind, WithheldChange,
+    Attempt, BaseVersions, ChangeState, Promotion, Rollout, SelectedPod, TemporaryKind, WithheldChange,
 };
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 use crate::publish_request::PublishingOptions;
@@ -96,6 +94,14 @@ impl ConfigNamespace {
         scope != RolloutScope::ConfigMaps
             || self.settings.labels.contains_key(EFFECTIVE_PROJECTIONS_LABEL)
             || self.settings.rollout_settings().watch.is_some()
+    }
+}
+
+impl Rollout {
+    /// Whether an accepted decision with this outcome has moved nothing. It then waits for a second reviewer, as skipping
+    /// a soak does.
+    pub const fn is_unmoved_by(&self, revision: u64, decided: &[String]) -> bool {
+        decided.is_empty() && revision == self.revision
     }
 }
 

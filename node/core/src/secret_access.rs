@@ -7,7 +7,7 @@ use crate::access::{Action, Role};
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
 use crate::identity::{ANONYMOUS_REALM, CERTIFICATE_REALM, Identity};
-use crate::namespace::{ConfigNamespace, RoleAssignments, inheritance_chain, is_authorized, iter_lineage};
+use crate::namespace::{ConfigNamespace, RoleAssignments, is_authorized, iter_lineage, role_chain};
 use crate::principal::{Actor, Principal, PrincipalKind};
 
 /// Returns whether a caller gets the secrets in the view of the first namespace of `lineage`: with `secretReader`, or as
@@ -25,18 +25,17 @@ pub fn may_read_secrets<'a>(
         return false;
     }
     let is_machine = || cluster.identity.is_machine(&login.principal, &login.groups);
-    inheritance_chain(lineage)
+    role_chain(lineage)
         .any(|it| assigns(it, Role::SecretReader, person) || (assigns(it, Role::Viewer, person) && is_machine()))
 }
 
 /// Returns whether `actor` has exactly `role` in the first namespace of `lineage`, by name or group, own or inherited.
 pub fn is_granted<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>, actor: &Actor, role: Role) -> bool {
-    inheritance_chain(lineage).any(|namespace| assigns(namespace, role, actor))
+    role_chain(lineage).any(|namespace| assigns(namespace, role, actor))
 }
 
 fn assigns(namespace: &ConfigNamespace, role: Role, actor: &Actor) -> bool {
-    let subjects = namespace.settings.governance.roles.get(&role);
-    subjects.is_some_and(|subjects| actor.is_among(subjects))
+    namespace.assigns_permanently(role, actor) || namespace.temporary_roles_of(actor).any(|grant| grant.role == role)
 }
 
 /// Returns whether granting `role` to `subject` can let someone read secrets. Any group may have a machine in it. The
@@ -64,7 +63,8 @@ pub(crate) fn is_new_secret_access(
     role: Role,
     subject: &Principal,
 ) -> bool {
-    let has = |held: Role| is_granted(iter_lineage(lineage), &Actor::new(subject.clone()), held);
+    let actor = Actor::new(subject.clone());
+    let has = |wanted: Role| role_chain(iter_lineage(lineage)).any(|it| it.assigns_permanently(wanted, &actor));
     grants_secrets(cluster, role, subject) && !has(role) && !has(Role::SecretReader)
 }
 

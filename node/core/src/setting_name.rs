@@ -45,7 +45,8 @@ impl SettingName {
     fn parse_relaxed(text: &str, is_pattern: bool) -> Self {
         // Spring Cloud Consul joins folders with dots.
         let joined = (!text.is_ascii()).then(|| text.replace(FOLDER_SEPARATOR, "."));
-        let (mut elements, mut list_start, mut rest) = (String::new(), None, joined.as_deref().unwrap_or(text));
+        let mut rest = joined.as_deref().unwrap_or(text);
+        let (mut elements, mut list_start) = (String::with_capacity(rest.len() + 1), None);
         while !rest.is_empty() {
             if let Some((inner, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) {
                 if !inner.is_empty() && inner.bytes().all(|byte| byte.is_ascii_digit()) {

@@ -8,7 +8,7 @@ use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 use crate::publish_request::PublishRequest;
-use crate::rollout::{HeldValues, Rollout};
+use crate::rollout::{EarlierValues, Rollout};
 use crate::schema_changes::SchemaChanges;
 use crate::state::StateView;
 use crate::validation_error::ReadFailure;
@@ -89,8 +89,8 @@ pub trait Snapshot: StateView<Error: ReadFailure> {
 pub trait RolloutSnapshot: Snapshot {
     /// The rollout of `path` that belongs to this snapshot's rows, which may be newer than its namespaces.
     fn stored_rollout(&self, path: &NamespacePath) -> Result<Option<Arc<Rollout>>, Self::Error>;
-    /// Runs `read` with the keys in `held` shown in their earlier state.
-    fn with_held_values<T>(&self, held: Option<HeldValues>, read: impl FnOnce() -> T) -> T;
+    /// Runs `read` with the keys in `earlier` shown in their earlier state.
+    fn with_earlier_values<T>(&self, earlier: Option<EarlierValues>, read: impl FnOnce() -> T) -> T;
 }
 
 /// Returns the namespace at `path`, if it exists, and its existing ancestors, nearest first.
@@ -123,8 +123,14 @@ pub fn descendant_namespaces<'m>(
     map: &'m NamespaceMap,
     path: &'m NamespacePath,
 ) -> impl Iterator<Item = (&'m NamespacePath, &'m Arc<ConfigNamespace>)> {
-    let prefix = descendant_prefix(path);
-    let later = map.range::<str, _>((Bound::Excluded(prefix.as_str()), Bound::Unbounded));
+    let after = |text: &str| map.range::<str, _>((Bound::Excluded(text), Bound::Unbounded));
+    let mut later = after(path.as_str());
+
+    // Every write comes here several times, so the prefix is built only if a sibling may be in the way.
+    let is_sibling = |next: &NamespacePath| next.as_str().starts_with(path.as_str()) && !next.is_below(path);
+    if later.clone().next().is_some_and(|(next, _)| is_sibling(next)) {
+        later = after(&descendant_prefix(path));
+    }
     later.take_while(|(candidate, _)| candidate.is_below(path))
 }
 

@@ -1,6 +1,7 @@
 //! The interface between the rules and storage: apply reads through `StateView` and returns a list of `Change`s. The
 //! store implements it on disk, and `MemoryState` in memory.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::api_key::ApiKeyRecord;
@@ -12,6 +13,7 @@ use crate::digest::Digest;
 use crate::entry::{ConfigEntry, Draft, Version, VersionHead};
 use crate::idempotency::IdempotencyRecord;
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use crate::inherited::InheritedEvents;
 use crate::managed_keys::ManagedKeys;
 use crate::namespace::{ConfigNamespace, SchemaReference};
 use crate::publish_request::PublishRequest;
@@ -61,6 +63,11 @@ pub trait StateView {
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, Self::Error>;
     /// The first `limit` live keys of a namespace, in order.
     fn list_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, Self::Error>;
+    /// Narrows down the namespaces below `path` that have one of `keys`, or a key above or below one of them. Replicas
+    /// may differ in how many others they include, so use it only to skip lookups.
+    fn key_holders_below(&self, _path: &NamespacePath, _keys: &[&ConfigKey]) -> KeyHolders {
+        KeyHolders::Any
+    }
     /// Returns whether a published key of the namespace starts with `prefix`. A store should not list them all.
     fn has_key_with_prefix(&self, namespace: &NamespacePath, prefix: &str) -> Result<bool, Self::Error> {
         let keys = self.list_keys(namespace, usize::MAX)?;
@@ -105,6 +112,10 @@ pub trait StateView {
         Ok(is_current.then_some(expiry.returns_to))
     }
     fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, Self::Error>;
+    /// Like [`Self::request`], for a caller that does not change it. A store should not copy a cached request.
+    fn shared_request(&self, id: &RequestId) -> Result<Option<Arc<PublishRequest>>, Self::Error> {
+        Ok(self.request(id)?.map(Arc::new))
+    }
     /// The comments on a request, oldest first.
     fn comments(&self, id: &RequestId) -> Result<Vec<Comment>, Self::Error>;
     /// The IDs of the requests that await review or publication, by namespace and then by ID. Audit events follow this
@@ -131,6 +142,8 @@ pub trait StateView {
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, Self::Error>;
     /// Returns whether any key of the namespace has a draft.
     fn has_drafts(&self, path: &NamespacePath) -> Result<bool, Self::Error>;
+    /// The first `limit` keys of the namespace that have a draft, in order.
+    fn draft_keys(&self, path: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, Self::Error>;
     /// Returns whether any key has history at `path`, including keys of a deleted namespace.
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, Self::Error>;
     /// Log index of the last change to a value or a `final` flag in the namespace; 0 before the first.
@@ -162,6 +175,8 @@ pub trait StateView {
     /// The last revision that was stored at `path`, even if it is deleted; 0 before the first.
     fn last_schema_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
     fn api_key(&self, name: &str) -> Result<Option<ApiKeyRecord>, Self::Error>;
+    /// The API keys whose scope is at or below `path`, which is not `/`, in no order.
+    fn api_keys_within(&self, path: &NamespacePath) -> Result<Vec<ApiKeyRecord>, Self::Error>;
     /// An unfinished webhook delivery.
     fn delivery(&self, id: &str) -> Result<Option<Delivery>, Self::Error>;
     /// The delivery statistics of a webhook target, or `None` before its first delivery.
@@ -230,6 +245,22 @@ pub struct SettingsRecord {
     pub after: String,
 }
 
+/// See [`StateView::key_holders_below`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeyHolders {
+    Any,
+    Only(BTreeSet<NamespacePath>),
+}
+
+impl KeyHolders {
+    pub fn may_include(&self, path: &NamespacePath) -> bool {
+        match self {
+            Self::Any => true,
+            Self::Only(paths) => paths.contains(path),
+        }
+    }
+}
+
 /// A row change that apply returns for the store to write. A put replaces the row with the same key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(
@@ -245,7 +276,7 @@ pub enum Change {
         request_id: RequestId,
     },
     /// Marks an object's spec as published by the given request. With a digest of zeros, names the last request of a
-    /// `ConfigSet`.
+    /// `ConfigSet`. With empty names and the digest of a path, names the recursive deletion that has ended it.
     PutAppliedSpec {
         kubernetes_namespace: String,
         name: String,
@@ -317,7 +348,15 @@ pub enum Change {
     ReplaceAudit(Box<AuditEvent>),
     /// Stores the old and new settings of an audit event under that event's log index and sequence number.
     PutSettingsRecord(Box<SettingsRecord>),
-    /// Adds an ancestor's audit event to the audit view of a namespace whose effective values it changed.
+    /// Adds an ancestor's audit events to the audit views of the namespaces whose effective values they changed.
+    PutInheritedEvents(InheritedEvents),
+    /// Records that the log entry `index` creates or deletes a namespace, which inherits events only while it exists.
+    MarkLifetime {
+        path: NamespacePath,
+        index: u64,
+        is_created: bool,
+    },
+    /// Like [`Self::PutInheritedEvents`] before cluster version 10, for one event and one descendant.
     ListInheritedEvent {
         /// The descendant whose audit view lists the event.
         namespace: NamespacePath,

@@ -18,6 +18,7 @@ macro_rules! sentences {
 }
 
 mod cluster;
+mod config_maps;
 mod loosenings;
 pub(crate) mod marks;
 mod pull_requests;
@@ -30,6 +31,7 @@ mod webhooks;
 use std::fmt;
 
 pub(crate) use self::cluster::*;
+pub(crate) use self::config_maps::*;
 pub(crate) use self::loosenings::*;
 pub(crate) use self::pull_requests::*;
 pub(crate) use self::refusals::*;

@@ -1,4 +1,4 @@
-//! Sweeps change stored history: they erase, expire or re-encrypt every copy of a value.
+//! *Sweeps* change stored history: they erase, expire or re-encrypt every copy of a value.
 //!
 //! The leader reads the [`Row`]s page by page, and proposes those that a sweep would change. Apply evaluates the same
 //! rules again, so each step is bounded, atomic and safe to repeat. No sweep changes a digest or a served value.
@@ -24,7 +24,7 @@ use crate::state::StateView;
 pub use crate::sweep_record::{RowId, Sweep, Sweeps};
 
 /// Whether a sweep that the admins of `scope` have started reaches `namespace`. Like their roles, it ends at
-/// `inherit: false` unless `scope` is the root.
+/// `inherit: false` and `inheritRoles: false`, unless `scope` is the root.
 pub(crate) fn covers<V: StateView>(
     view: &V,
     scope: &NamespacePath,
@@ -37,7 +37,8 @@ pub(crate) fn covers<V: StateView>(
         if path == *scope {
             return Ok(true);
         }
-        if view.namespace(&path)?.is_some_and(|it| !it.settings.governance.inherit) {
+        let existing = view.namespace(&path)?;
+        if existing.is_some_and(|it| !it.settings.governance.gets_roles_from_above()) {
             break;
         }
     }

@@ -1,5 +1,7 @@
 //! Detects invisible Unicode characters, which keys must not contain, recognises files, and truncates text.
 
+pub use smol_str::{SmolStr, ToSmolStr};
+
 /// Returns whether `character` is in the general category Cf, Zl or Zp, or is a `Default_Ignorable_Code_Point`, which
 /// includes every direction mark. The table is from `UnicodeData.txt` and `DerivedCoreProperties.txt` of Unicode 16.
 ///

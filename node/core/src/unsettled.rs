@@ -1,8 +1,7 @@
 //! The model of what can be served (`docs/adr/0043-unsettled-changes.md`).
 //!
-//! A change is unsettled while it is temporary, or a rollout has not finished with it. Every view that a reader can get
-//! is the published history without some of those changes. Rules, schemas, diffs and erasure all ask this module for
-//! these views, and rollouts cache its answers for reads.
+//! Every view that a reader can get is the published history without some [`Unsettled`] changes. Rules, schemas, diffs
+//! and erasure all ask this module for these views, and rollouts cache its answers for reads.
 
 mod carried;
 mod ending;
@@ -30,7 +29,10 @@ use crate::request_names::{ById, RequestNames};
 use crate::rollout::WithheldChange;
 use crate::state::StateView;
 
-/// An unsettled change. It displays as its name, its state and the command that settles it.
+/// An *unsettled* change: one that is temporary, or that a rollout has not finished with.
+///
+/// Readers may have or get back the value *beneath* it, which is the one that it replaced. It displays as its name, its
+/// state and the command that settles it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unsettled {
     pub change: WithheldChange,

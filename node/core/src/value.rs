@@ -7,11 +7,12 @@ use std::sync::{Arc, OnceLock};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use sha2::{Digest as _, Sha256};
 
 use crate::canonical_json;
 use crate::digest::Digest;
+use crate::text::ToSmolStr as _;
 
 /// These two IDs mark a value whose bytes were removed. Neither is a valid name for an encryption key.
 const ERASED_KEY_ID: &str = "(erased)";
@@ -73,8 +74,8 @@ pub struct Protection {
 /// hash them at most once between them.
 ///
 /// Serializes as `{"type":"number","canonical":"1000"}`, with binary and encrypted bytes in base64.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "WireValue", into = "WireValue")]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "WireValue<String>")]
 pub struct ConfigValue {
     value_type: ValueType,
     canonical: Arc<Content>,
@@ -314,7 +315,7 @@ impl ConfigValue {
     /// The value as JSON text. Binary and encrypted values become base64 strings.
     pub fn to_json_text(&self) -> String {
         match self.json_string() {
-            Some(text) => serde_json::Value::from(text).to_string(),
+            Some(text) => serde_json::to_string(&text).unwrap_or_default(),
             None => self.canonical_text().into_owned(),
         }
     }
@@ -357,26 +358,27 @@ fn check_size(actual: usize) -> Result<(), ValueError> {
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct WireValue {
+struct WireValue<T = String> {
     r#type: ValueType,
-    canonical: String,
+    canonical: T,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     protection: Option<Box<Protection>>,
 }
 
-impl From<ConfigValue> for WireValue {
-    fn from(value: ConfigValue) -> Self {
-        let in_base64 = value.is_encrypted() || value.value_type == ValueType::Binary;
+impl Serialize for ConfigValue {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let in_base64 = self.is_encrypted() || self.value_type == ValueType::Binary;
         let canonical = if in_base64 {
-            STANDARD.encode(value.canonical_bytes())
+            Cow::Owned(STANDARD.encode(self.canonical_bytes()))
         } else {
-            value.canonical_text().into_owned()
+            self.canonical_text()
         };
-        Self {
-            r#type: value.value_type,
+        let wire: WireValue<Cow<'_, str>> = WireValue {
+            r#type: self.value_type,
             canonical,
-            protection: value.protection,
-        }
+            protection: self.protection.clone(),
+        };
+        wire.serialize(serializer)
     }
 }
 
@@ -395,7 +397,7 @@ impl TryFrom<WireValue> for ConfigValue {
         }
         let value = match wire.r#type {
             ValueType::Binary => return Self::from_base64(&wire.canonical),
-            ValueType::String => return Self::from_text(&wire.canonical),
+            ValueType::String => return Self::new_checked(ValueType::String, wire.canonical.into_bytes()),
             ValueType::SecretRef => return Self::from_reference(&wire.canonical),
             ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
                 Self::from_json_text(&wire.canonical)?
@@ -416,7 +418,7 @@ impl TryFrom<WireValue> for ConfigValue {
 /// protected value.
 pub fn value_digest(value: &ConfigValue) -> Digest {
     let mut hasher = Sha256::new();
-    hasher.update(value.value_type().to_string().as_bytes());
+    hasher.update(value.value_type().to_smolstr().as_bytes());
     hasher.update([0]);
     hasher.update(value.canonical_bytes());
     Digest::from_bytes(hasher.finalize().into())

@@ -12,7 +12,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::schema::{KeyRules, Violation};
 use crate::warning::Warning;
 
-/// The result of validating a change of one key, or a whole change set, against the schemas.
+/// A *verdict*: the leader's validation of a change of one key, or a whole change set, against the schemas.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Verdict {

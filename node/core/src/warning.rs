@@ -80,6 +80,8 @@ impl Warning {
     pub const INHERITED_REFERENCE: &str = "InheritedReference";
     /// After a change of settings, the people with roles cannot meet a rule. The warning's key names the setting.
     pub const UNMEETABLE_RULE: &str = "UnmeetableRule";
+    /// A namespace stops inheriting roles, and someone loses one by that. The warning's key names the setting.
+    pub const ROLES_LOST: &str = "RolesLost";
     /// A change of settings withdrew an open request for the same settings.
     pub const REQUEST_WITHDRAWN: &str = "RequestWithdrawn";
     /// A keyword of a schema never applies, or does not apply to the type of a key's value.

@@ -26,13 +26,13 @@ pub enum WebhookError {
     TooMany { actual: usize, limit: usize },
     #[error("two webhook targets are named {name}")]
     DuplicateName { name: String },
-    #[error("{what} {given:?} must match {shape}")]
+    #[error("{what} {given:?} must be {shape}")]
     Shape {
         /// The kind of name, for the message.
         what: &'static str,
         /// The offending text, cut to 64 characters.
         given: String,
-        /// The required pattern, as a regular expression.
+        /// The required form, in words.
         shape: &'static str,
     },
     /// An invalid or forbidden URL. The error omits the URL, which may contain a credential.
@@ -174,7 +174,8 @@ impl TargetName {
         if (1..=63).contains(&text.len()) && text.bytes().all(inner) {
             Ok(Self(text.to_owned()))
         } else {
-            Err(name_format_error("webhook target name", text, "[a-z0-9-]{1,63}"))
+            let shape = "1 to 63 lower-case letters, digits or dashes";
+            Err(name_format_error("webhook target name", text, shape))
         }
     }
 
@@ -200,7 +201,7 @@ impl SecretSource {
         if is_name {
             Ok(Self(text.to_owned()))
         } else {
-            let shape = "[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?";
+            let shape = "1 to 63 letters, digits, dots, dashes or underscores, with a letter or digit at each end";
             Err(name_format_error("webhook secret name", text, shape))
         }
     }
@@ -223,8 +224,8 @@ fn name_format_error(what: &'static str, given: &str, shape: &'static str) -> We
 /// Creates the deliveries for `event`, all due at `at`.
 ///
 /// `lineage` is the event's namespace and its existing ancestors, nearest first, each with its targets. An ancestor's
-/// targets count only if they are recursive. The caller must end the lineage at the first namespace with
-/// `inherit: false`: the ancestors' roles do not apply there, so their targets must not be notified either.
+/// targets count only if they are recursive. The caller must end the lineage at the first namespace that
+/// does not inherit roles: the ancestors' roles do not apply there, so their targets must not be notified either.
 pub fn deliveries_for<'a>(
     lineage: impl IntoIterator<Item = (&'a NamespacePath, &'a [WebhookTarget])>,
     event: WebhookEvent,

@@ -1,11 +1,14 @@
 //! Imports files as the keys of one change set. It parses each file, checks key names and credentials, converts the
 //! values, and resolves duplicates across files.
 
+mod known_types;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::ids::ConfigKey;
 use confman_core::value::ConfigValue;
 
+pub use self::known_types::LiveValue;
 use crate::credentials::{Findings, holds_credential, is_translation};
 use crate::export::SECRET_MASK;
 use crate::folders;
@@ -13,7 +16,7 @@ use crate::format::Format;
 use crate::limits;
 use crate::lists::{self, ListNames};
 use crate::message::{Message, Report, Severity};
-use crate::options::{ArrayStyle, CredentialPolicy, DuplicatePolicy, Options};
+use crate::options::{ArrayStyle, CredentialPolicy, DuplicatePolicy, NumberMode, Options};
 use crate::parse::{SourceFile, parse};
 use crate::read::vault_references;
 use crate::resolve::{ValueResolver, should_replace_duplicate};
@@ -38,6 +41,8 @@ pub struct ImportResult {
     pub placeholders: BTreeSet<ConfigKey>,
     /// The format of the last file that could be read.
     pub format: Option<Format>,
+    /// The `numbers` option, which also applies to text that becomes a number later.
+    pub numbers: Option<NumberMode>,
     /// The diagnostics: notes first, then warnings, then errors.
     pub messages: Vec<Message>,
 }
@@ -155,6 +160,7 @@ pub fn import(sources: &[SourceFile<'_>], options: &Options) -> ImportResult {
         .iter()
         .filter_map(|name| ConfigKey::parse(name).ok());
     result.skipped.extend(skipped_keys);
+    result.numbers = options.numbers;
     result.messages = report.finish();
     result
 }

@@ -38,7 +38,7 @@ pub use credentials::{adds_credential, find_credential};
 pub use decode::{DecodeError, DecodedText, decode};
 pub use flatten::Flattening;
 pub use format::Format;
-pub use import::{Entry, ImportResult, import};
+pub use import::{Entry, ImportResult, LiveValue, import};
 pub use message::{Fix, Message, Severity};
 pub use parse::SourceFile;
 pub use syntax::wrappers::find_wrapper;

@@ -148,6 +148,9 @@ pub fn to_flat_text(value: &ConfigValue) -> String {
 /// Replaces .NET's `:` and the folder separator in `key` by `__`, and turns each Spring `[index]` into a segment after
 /// `separator`.
 fn normalize_separators(key: &str, separator: char) -> String {
+    if key.is_ascii() && !key.contains(['[', ':']) {
+        return key.to_owned();
+    }
     let (mut name, mut rest) = (String::new(), key);
     while let Some((before, after)) = rest.split_once('[')
         && let Some((index, after)) = after.split_once(']')

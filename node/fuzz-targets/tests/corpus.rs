@@ -2,7 +2,7 @@
 //! further.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use confman_fuzz_targets as targets;
 use proptest::prelude::*;
@@ -12,7 +12,7 @@ use proptest::test_runner::{Config, TestRunner};
 const MUTATED_INPUTS: u32 = 2_000;
 
 fn fuzz_dir() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz")
+    PathBuf::from("../fuzz")
 }
 
 fn corpus(name: &str) -> Vec<Vec<u8>> {

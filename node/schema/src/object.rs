@@ -1,6 +1,5 @@
 //! Represents a namespace's keys and values as the single JSON object that the namespace's schemas validate.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use confman_core::ids::ConfigKey;
@@ -83,6 +82,12 @@ impl ParsedValue {
         {
             return Self::new(json, ValueForm::Plain(ValueType::Json));
         }
+        if value.value_type() == ValueType::String
+            && !value.is_encrypted()
+            && let Some(text) = value.json_string()
+        {
+            return Self::new(CompactJson::string(&text), ValueForm::Plain(ValueType::String));
+        }
         SchemaValue::from_value(value).into()
     }
 
@@ -114,9 +119,10 @@ impl ValueForm {
 /// A namespace's keys and values as the JSON object that schemas validate.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NamespaceDocument {
-    forms: BTreeMap<String, ValueForm>,
     /// Sorted by key.
     entries: Vec<Entry>,
+    /// The form of each entry.
+    forms: Vec<ValueForm>,
 }
 
 impl NamespaceDocument {
@@ -130,21 +136,21 @@ impl NamespaceDocument {
 
     /// Sets `key` to `value`, or removes the key if `value` is `None`. Returns the previous value.
     pub fn replace(&mut self, key: &ConfigKey, value: Option<ParsedValue>) -> Option<ParsedValue> {
-        let entries = &mut self.entries;
-        let form = match &value {
-            Some(value) => self.forms.insert(key.to_string(), value.form),
-            None => self.forms.remove(key.as_str()),
-        };
-        let json = match (search(entries, key.as_str()), value) {
-            (Ok(at), Some(value)) => std::mem::replace(&mut entries[at].1, value.json),
-            (Ok(at), None) => entries.remove(at).1,
+        let (entries, forms) = (&mut self.entries, &mut self.forms);
+        let (json, form) = match (search(entries, key.as_str()), value) {
+            (Ok(at), Some(value)) => (
+                std::mem::replace(&mut entries[at].1, value.json),
+                std::mem::replace(&mut forms[at], value.form),
+            ),
+            (Ok(at), None) => (entries.remove(at).1, forms.remove(at)),
             (Err(at), Some(value)) => {
                 entries.insert(at, (key.as_str().into(), value.json));
+                forms.insert(at, value.form);
                 return None;
             }
             (Err(_), None) => return None,
         };
-        Some(ParsedValue { json, form: form? })
+        Some(ParsedValue { json, form })
     }
 
     /// Returns a copy in which `key` is set to `value`, or removed if `value` is `None`.
@@ -174,11 +180,13 @@ impl NamespaceDocument {
     }
 
     pub(super) fn forms(&self) -> impl Iterator<Item = (&str, ValueForm)> {
-        self.forms.iter().map(|(key, form)| (key.as_str(), *form))
+        let keys = self.entries.iter().map(|(key, _)| &**key);
+        keys.zip(self.forms.iter().copied())
     }
 
     pub(super) fn get(&self, key: &str) -> Option<(&Arc<CompactJson>, ValueForm)> {
-        Some((&self.entries[search(&self.entries, key).ok()?].1, *self.forms.get(key)?))
+        let at = search(&self.entries, key).ok()?;
+        Some((&self.entries[at].1, self.forms[at]))
     }
 }
 

@@ -1,8 +1,8 @@
 //! Validates changes against all schemas that apply to a namespace, both its own and inherited ones.
 //!
-//! A schema validates a `NamespaceDocument`, here called `object`: one JSON object with a property for each key. It can
-//! also give a key *rules*, which are `x-confman-*` keywords such as `x-confman-immutable`. A change is rejected only
-//! for violations that it introduces, so an existing violation does not block other writes.
+//! A schema validates a `NamespaceDocument`: one JSON object with a property for each key. It can also give a key
+//! *rules*, which are `x-confman-*` keywords such as `x-confman-immutable`. A change is rejected only for violations
+//! that it introduces, so an existing violation does not block other writes.
 //!
 //! A *binding* attaches a schema to a namespace, and `bound_at` is the cluster version at which that happened. The
 //! schema keeps the meaning that it had then, so that an upgrade does not change which values are valid. It is *bound
@@ -342,6 +342,21 @@ impl SchemaSet {
         limit_violations(violations)
     }
 
+    /// Rates how clearly the schemas refuse the type of `value`: 2 by naming another, 1 by listing alternatives, of which
+    /// it is none, and 0 not at all. A limit such as `maximum` does not count, since another type would only evade it.
+    pub fn type_mismatch(&self, key: &ConfigKey, value: &ConfigValue) -> u8 {
+        let mut object = NamespaceDocument::default();
+        object.replace(key, Some(ParsedValue::from_value(value)));
+        let violations = self.violations(&object);
+        let of_whole_value = violations.iter().filter(|it| it.pointer.matches('/').count() == 1);
+        let ratings = of_whole_value.map(|violation| match violation.keyword.as_str() {
+            "type" | confman::SECRET_REF => 2,
+            "enum" | "const" | "anyOf" | "oneOf" => 1,
+            _ => 0,
+        });
+        ratings.max().unwrap_or(0)
+    }
+
     /// Checks a change of `key` against its immutable and deprecated rules.
     fn check_transition(
         &self,
@@ -387,8 +402,8 @@ impl SchemaSet {
         }
         let non_references = object.forms().filter(|(_, form)| *form != ValueForm::Reference);
         let offending = non_references.filter(|(key, _)| self.key_rules(key).secret_ref);
-        let message = "must be a reference to a secret (vault://…, keyvault://…, k8s://secret/…, env://…), not a value; if \
-                       this was a real secret, rotate it, since it has been stored";
+        let message = "must be a reference to a secret (vault://…, keyvault://…, k8s://secret/…, env://…) with the type \
+                       secret-ref; if this is the secret itself, rotate it, since it may have been stored";
         let violation = |key: &str| key_violation(key, confman::SECRET_REF, message.to_owned());
         offending.map(|(key, _)| (key.to_owned(), violation(key))).collect()
     }

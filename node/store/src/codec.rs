@@ -12,9 +12,15 @@
 //! version. openraft's types are never serialized directly. Domain types that are hashed or written by users as JSON
 //! are stored as JSON; see `codec/document.rs`.
 
+#![allow(refining_impl_trait, reason = "a record nests the generated message of another")]
+
+use std::sync::Arc;
+
 use bytes::{Buf, Bytes};
-use confman_core::cluster::NEWEST_VERSION;
+use confman_core::cluster::{FIRST_VERSION, NEWEST_VERSION};
 use prost::Message;
+
+use self::writer::{Encode, Writer, measure};
 
 mod applied;
 mod audit;
@@ -22,6 +28,7 @@ mod cluster;
 mod command;
 mod document;
 mod entry;
+pub mod event_runs;
 mod field;
 mod files;
 mod inherited_changes;
@@ -40,17 +47,18 @@ mod rows;
 mod stamp;
 mod verdict;
 pub mod wire;
+pub mod writer;
 
 pub use applied::AppliedRow;
 pub use cluster::NonceUse;
 pub(crate) use inherited_changes::InheritedChanges;
 pub use live::LiveRow;
 pub(crate) use live::PermanentLiveVersion;
-pub(crate) use live::{InlineLiveRow, LiveRowHead};
+pub(crate) use live::{LiveRowHead, encode_inline_live_row};
 pub use namespace::ClaimedPath;
 pub use publish_request::AppliedSpec;
 pub use raft::FloorRecord;
-pub use rows::Revision;
+pub use rows::{LedgerQueue, Revision, SharedChange};
 
 /// The envelope format that this binary writes, and the only one that it reads.
 pub const FORMAT: u8 = 1;
@@ -100,6 +108,8 @@ pub enum Kind {
     Comment = 43,
     SettingsRecord = 44,
     ManagedKeys = 45,
+    SharedChange = 46,
+    LedgerQueue = 47,
     SnapshotManifest = 32,
     Identity = 33,
     /// The durability floor: a lower bound on the entries and vote that this node has acknowledged.
@@ -163,28 +173,53 @@ pub trait Record: Sized {
     /// The protobuf message that represents the record.
     type Body: Message + Default;
 
-    fn to_body(&self) -> Self::Body;
+    /// Returns a [`Self::Body`], or fields that encode to the same bytes.
+    fn to_body(&self) -> impl Encode;
     fn from_body(body: Self::Body) -> Result<Self, CodecError>;
     /// The lowest cluster version that may read this record.
     fn min_cluster_version(&self) -> u16 {
-        1
+        FIRST_VERSION
+    }
+}
+
+impl<R: Record> Record for Arc<R> {
+    const KIND: Kind = R::KIND;
+    type Body = R::Body;
+
+    fn to_body(&self) -> impl Encode {
+        R::to_body(self)
+    }
+
+    fn from_body(body: Self::Body) -> Result<Self, CodecError> {
+        R::from_body(body).map(Self::new)
+    }
+
+    fn min_cluster_version(&self) -> u16 {
+        R::min_cluster_version(self)
     }
 }
 
 pub fn encode<R: Record>(record: &R) -> Vec<u8> {
-    encode_body(record, &record.to_body())
+    let mut bytes = Vec::new();
+    encode_into(record, &mut bytes);
+    bytes
 }
 
-fn encode_body<R: Record>(record: &R, body: &R::Body) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(HEADER_BYTES + body.encoded_len());
+/// Like [`encode`], but replaces the contents of `bytes`, so that a series of records needs one buffer.
+pub(crate) fn encode_into<R: Record>(record: &R, bytes: &mut Vec<u8>) {
+    encode_envelope(R::KIND, record.min_cluster_version(), &record.to_body(), bytes);
+}
+
+fn encode_envelope(kind: Kind, min_cluster_version: u16, body: &impl Encode, bytes: &mut Vec<u8>) {
+    bytes.clear();
+    bytes.reserve_exact(HEADER_BYTES + measure(body));
     bytes.push(FORMAT);
-    bytes.extend_from_slice(&(R::KIND as u16).to_le_bytes());
-    bytes.extend_from_slice(&record.min_cluster_version().to_le_bytes());
+    bytes.extend_from_slice(&(kind as u16).to_le_bytes());
+    bytes.extend_from_slice(&min_cluster_version.to_le_bytes());
     bytes.extend_from_slice(&[0; 4]);
-    body.encode_raw(&mut bytes);
-    let checksum = envelope_checksum(&bytes).to_le_bytes();
+    body.write(&mut Writer::Append(&mut *bytes));
+    let checksum = envelope_checksum(bytes).to_le_bytes();
     bytes[5..HEADER_BYTES].copy_from_slice(&checksum);
-    bytes
 }
 
 /// Decodes a record without copying: its byte fields share the buffer of `bytes`.

@@ -22,7 +22,7 @@ use self::queue::QueueHead;
 pub(crate) use self::row::{Row, StateRecord};
 use self::row_cache::RowCache;
 use crate::codec::{self, AppliedRow, CodecError, Record};
-use crate::keys::{self, Family};
+use crate::keys::{self, Family, RowKey};
 use crate::options::Options;
 use crate::record_headers::{self, DamagedHeader};
 
@@ -118,7 +118,7 @@ impl Drop for GenerationDir {
 }
 
 /// Pending row changes by key. `None` deletes the row.
-pub(crate) type RowChanges = BTreeMap<Vec<u8>, Option<Row>>;
+pub(crate) type RowChanges = BTreeMap<RowKey, Option<Row>>;
 
 pub(crate) struct Generation {
     // Field order matters: the database must close before its directory is deleted.
@@ -229,7 +229,7 @@ impl Generation {
         }
         let row = self.get_row(family, key)?.map(|bytes| Row::from_stored(key, bytes));
         let record = read_row(key, row.as_ref());
-        self.row_cache.write().set(key.to_vec(), row);
+        self.row_cache.write().set(key, row);
         record
     }
 
@@ -255,7 +255,7 @@ impl Generation {
 
     /// Writes `rows` atomically and updates the caches. Skips the WAL, because the Raft log already has every change.
     pub(crate) fn write_rows(&self, mut rows: RowChanges) -> Result<(), rocksdb::Error> {
-        let row_bytes = |(key, row): (&Vec<u8>, &Option<Row>)| {
+        let row_bytes = |(key, row): (&RowKey, &Option<Row>)| {
             BATCH_ROW_OVERHEAD_BYTES + key.len() + row.as_ref().map_or(0, |row| row.bytes().len())
         };
         let mut batch =
@@ -263,8 +263,8 @@ impl Generation {
         for (key, row) in &mut rows {
             let family = self.column_family(Family::for_key(key));
             match row {
-                Some(row) => batch.put_cf(family, key, row.bytes()),
-                None => batch.delete_cf(family, key),
+                Some(row) => batch.put_cf(family, &key[..], row.bytes()),
+                None => batch.delete_cf(family, &key[..]),
             }
             // Free what the cache will not keep, before the database makes another copy.
             drop(row.take_if(|row| !row.is_read_back()));
@@ -277,12 +277,12 @@ impl Generation {
             )
         });
         self.live_values
-            .invalidate_during(live.map(Vec::as_slice), || self.write_without_wal(batch))?;
+            .invalidate_during(live.map(|key| &key[..]), || self.write_without_wal(batch))?;
         let mut cache = self.row_cache.write();
         cache.advance_to(self.database.latest_sequence_number());
         for (key, row) in rows {
             if is_cached_family(Family::for_key(&key)) {
-                cache.record_write(key, row);
+                cache.record_write(&key, row);
             }
         }
         Ok(())

@@ -2,6 +2,7 @@
 //!
 //! They are built from the rows when the state is opened, and so have no stored format.
 
+mod key_names;
 mod multimap;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ use confman_core::state::{SchemaUser, StoredSchema};
 use rocksdb::ReadOptions;
 use rpds::RedBlackTreeMapSync;
 
+use self::key_names::KeyNames;
 use self::multimap::Multimap;
 use crate::generation::{Generation, ReadError, StateRecord};
 use crate::keys::{self, Family};
@@ -36,6 +38,7 @@ pub struct Indexes {
     pub(crate) claims: Multimap<String, NamespacePath>,
     /// The names of the issued API keys, by the namespace of their scope.
     pub(crate) api_keys: Multimap<NamespacePath, String>,
+    pub(crate) key_names: KeyNames,
 
     /// The stored schemas, by their owner.
     pub(crate) schemas: Multimap<NamespacePath, SchemaReference>,
@@ -57,7 +60,10 @@ pub struct Indexes {
 impl Indexes {
     pub(crate) fn load(generation: &Generation, namespaces: &NamespaceMap) -> Result<Self, ReadError> {
         let list = |prefix: &[u8]| generation.list_row_keys(Family::State, prefix, usize::MAX, ReadOptions::default());
-        let mut indexes = Self::default();
+        let mut indexes = Self {
+            key_names: KeyNames::load(generation),
+            ..Self::default()
+        };
         for namespace in namespaces.values() {
             indexes.update_namespace(None, Some(namespace));
         }
@@ -183,7 +189,8 @@ fn load_unless_damaged<R: StateRecord>(generation: &Generation, key: &[u8]) -> R
 
 fn list_roles(namespace: &ConfigNamespace) -> Vec<(Principal, (NamespacePath, Role))> {
     let mut entries = Vec::new();
-    for (role, subjects) in &namespace.settings.governance.roles {
+    // The index knows no time, so it also has the temporary roles that have ended.
+    for (role, subjects) in &namespace.settings.governance.roles_at(Timestamp::default()) {
         entries.extend(subjects.iter().map(|it| (it.clone(), (namespace.path.clone(), *role))));
     }
     entries

@@ -59,21 +59,30 @@
 //! | `state` | 45 | subtree, 00, submit index u64, request ID | index: open requests of a subtree, by age |
 //! | `state` | 46 | request ID, 00, number u64 | `Comment` |
 //! | `state` | 47 | path, 00, name of a `ConfigSet` | `ManagedKeys` |
+//! | `state` | 48 | index u64 | `SharedChange`; only while a queue lists it |
+//! | `state` | 49 | path | `LedgerQueue`: the rest of the ledger in row 12; see `shared_changes.rs` |
 //! | `history` | 20 | path, 00, key, 00, number u64 | `Version` |
 //! | `audit` | 30 | index u64, seq u32 | `AuditEvent` |
 //! | `audit` | 31 | subtree, 00, index u64, seq u32 | index: audit events of a subtree, by time; for a run of events, the last seq u32 |
 //! | `audit` | 32 | index u64, seq u32 | `SettingsRecord` of that audit event |
 //! | `audit` | 33 | index u64, seq u32 | index: audit events with `change.undoes` |
+//! | `audit` | 34 | path, 00, index u64, record u32 | the events that the subtree inherits: first and last seq u32 of each run |
+//! | `audit` | 35 | path, 00, index u64, 01 or 00 | index: creations and deletions of a namespace |
 //!
 //! Index rows have an empty value. *Subtree* means one row for the namespace's own path and one for each ancestor.
-//! Index 31 also lists ancestors' events that changed the subtree's effective values, and has no rows for `/`. The
-//! separator 00 cannot occur in a path, a key, a request ID or a Kubernetes name.
+//! Index 31 has no rows for `/`. Before cluster version 10, it also got the ancestors' events that changed the subtree's
+//! effective values, which `view/inherited.rs` finds in 34 and 35 since. The separator 00 cannot occur in a path, a key,
+//! a request ID or a Kubernetes name.
+
+use std::borrow::Borrow;
+use std::ops::Deref;
 
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::SchemaReference;
 use confman_core::publish_request::RequestState;
 use confman_core::sweep::Table;
+use smallvec::SmallVec;
 
 /// The format of both databases that this binary writes, and the only one that it reads. Format 1 had a `ConfigEntry`
 /// row for every key.
@@ -124,11 +133,15 @@ pub(crate) const API_KEYS_BY_HASH_PREFIX: u8 = 0x44;
 pub(crate) const OPEN_REQUESTS_BY_SUBTREE_PREFIX: u8 = 0x45;
 const COMMENTS_PREFIX: u8 = 0x46;
 const MANAGED_KEYS_PREFIX: u8 = 0x47;
+pub(crate) const SHARED_CHANGES_PREFIX: u8 = 0x48;
+pub(crate) const LEDGER_QUEUES_PREFIX: u8 = 0x49;
 pub(crate) const VERSIONS_PREFIX: u8 = 0x20;
 pub(crate) const AUDIT_EVENTS_PREFIX: u8 = 0x30;
 pub(crate) const AUDIT_BY_SUBTREE_PREFIX: u8 = 0x31;
 const SETTINGS_RECORDS_PREFIX: u8 = 0x32;
 pub(crate) const UNDOS_BENEATH_PREFIX: u8 = 0x33;
+pub(crate) const INHERITED_EVENTS_PREFIX: u8 = 0x34;
+const LIFETIMES_PREFIX: u8 = 0x35;
 
 /// A column family of the state database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -148,9 +161,14 @@ impl Family {
     pub(crate) fn for_key(key: &[u8]) -> Self {
         match key.first() {
             Some(&VERSIONS_PREFIX) => Self::History,
-            Some(&(AUDIT_EVENTS_PREFIX | AUDIT_BY_SUBTREE_PREFIX | SETTINGS_RECORDS_PREFIX | UNDOS_BENEATH_PREFIX)) => {
-                Self::Audit
-            }
+            Some(
+                &(AUDIT_EVENTS_PREFIX
+                | AUDIT_BY_SUBTREE_PREFIX
+                | SETTINGS_RECORDS_PREFIX
+                | UNDOS_BENEATH_PREFIX
+                | INHERITED_EVENTS_PREFIX
+                | LIFETIMES_PREFIX),
+            ) => Self::Audit,
             Some(_) | None => Self::State,
         }
     }
@@ -185,80 +203,84 @@ pub(crate) fn parse_log_index(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.try_into().ok()?))
 }
 
-pub fn stamp_key_row_key(key_id: &str) -> Vec<u8> {
-    Key::new(STAMP_KEYS_PREFIX).push_str(key_id).build()
+pub fn stamp_key_row_key(key_id: &str) -> RowKey {
+    RowKey::new(STAMP_KEYS_PREFIX).push_str(key_id)
 }
 
-pub fn nonce_key(nonce: &str) -> Vec<u8> {
-    Key::new(NONCES_PREFIX).push_str(nonce).build()
+pub fn nonce_key(nonce: &str) -> RowKey {
+    RowKey::new(NONCES_PREFIX).push_str(nonce)
 }
 
-pub fn applied_spec_key(kubernetes_namespace: &str, name: &str, spec_digest: Digest) -> Vec<u8> {
-    let object = Key::new(APPLIED_SPECS_PREFIX)
+pub fn applied_spec_key(kubernetes_namespace: &str, name: &str, spec_digest: Digest) -> RowKey {
+    let object = RowKey::new(APPLIED_SPECS_PREFIX)
         .push_segment(kubernetes_namespace)
         .push_segment(name);
-    object.push_digest(spec_digest).build()
+    object.push_digest(spec_digest)
 }
 
-pub fn namespace_key(path: &NamespacePath) -> Vec<u8> {
-    Key::new(NAMESPACES_PREFIX).push_str(path.as_str()).build()
+pub fn namespace_key(path: &NamespacePath) -> RowKey {
+    RowKey::new(NAMESPACES_PREFIX).push_str(path.as_str())
 }
 
-pub fn claim_key(kubernetes_namespace: &str, name: &str) -> Vec<u8> {
-    Key::new(CLAIMS_PREFIX)
+pub fn shared_change_key(index: u64) -> RowKey {
+    RowKey::new(SHARED_CHANGES_PREFIX).push_u64(index)
+}
+
+pub fn ledger_queue_key(path: &NamespacePath) -> RowKey {
+    RowKey::new(LEDGER_QUEUES_PREFIX).push_str(path.as_str())
+}
+
+pub fn claim_key(kubernetes_namespace: &str, name: &str) -> RowKey {
+    RowKey::new(CLAIMS_PREFIX)
         .push_segment(kubernetes_namespace)
         .push_str(name)
-        .build()
 }
 
 /// Key prefix of the entries in `namespace`.
-pub(crate) fn entries_prefix(namespace: &NamespacePath) -> Vec<u8> {
-    Key::new(ENTRIES_PREFIX).push_segment(namespace.as_str()).build()
+pub(crate) fn entries_prefix(namespace: &NamespacePath) -> RowKey {
+    RowKey::new(ENTRIES_PREFIX).push_segment(namespace.as_str())
 }
 
-pub fn entry_key(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    Key(entries_prefix(namespace)).push_str(key.as_str()).build()
+pub fn entry_key(namespace: &NamespacePath, key: &ConfigKey) -> RowKey {
+    entries_prefix(namespace).push_str(key.as_str())
 }
 
-pub fn live_value_key(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
+pub fn live_value_key(namespace: &NamespacePath, key: &ConfigKey) -> RowKey {
     live_values_prefix(namespace, key.as_str())
 }
 
 /// Key prefix of the live values in `namespace` whose config keys start with `prefix`.
-pub(crate) fn live_values_prefix(namespace: &NamespacePath, prefix: &str) -> Vec<u8> {
-    Key::new(LIVE_VALUES_PREFIX)
+pub(crate) fn live_values_prefix(namespace: &NamespacePath, prefix: &str) -> RowKey {
+    RowKey::new(LIVE_VALUES_PREFIX)
         .push_segment(namespace.as_str())
         .push_str(prefix)
-        .build()
 }
 
-pub fn content_revision_key(path: &NamespacePath) -> Vec<u8> {
-    Key::new(CONTENT_REVISIONS_PREFIX).push_str(path.as_str()).build()
+pub fn content_revision_key(path: &NamespacePath) -> RowKey {
+    RowKey::new(CONTENT_REVISIONS_PREFIX).push_str(path.as_str())
 }
 
 /// Key prefix of the content revisions of the namespaces below `path`, which is not `/`.
-pub(crate) fn content_revisions_below_prefix(path: &NamespacePath) -> Vec<u8> {
-    Key(content_revision_key(path)).push_str("/").build()
+pub(crate) fn content_revisions_below_prefix(path: &NamespacePath) -> RowKey {
+    content_revision_key(path).push_str("/")
 }
 
 /// Key prefix of the drafts in `namespace`.
-pub(crate) fn drafts_prefix(namespace: &NamespacePath) -> Vec<u8> {
-    Key::new(DRAFTS_PREFIX).push_segment(namespace.as_str()).build()
+pub(crate) fn drafts_prefix(namespace: &NamespacePath) -> RowKey {
+    RowKey::new(DRAFTS_PREFIX).push_segment(namespace.as_str())
 }
 
-pub fn draft_key(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    Key(drafts_prefix(namespace)).push_str(key.as_str()).build()
+pub fn draft_key(namespace: &NamespacePath, key: &ConfigKey) -> RowKey {
+    drafts_prefix(namespace).push_str(key.as_str())
 }
 
 /// Key prefix of all revisions of the schema at `path`.
-pub(crate) fn schema_revisions_prefix(path: &NamespacePath) -> Vec<u8> {
-    Key::new(SCHEMAS_PREFIX).push_segment(path.as_str()).build()
+pub(crate) fn schema_revisions_prefix(path: &NamespacePath) -> RowKey {
+    RowKey::new(SCHEMAS_PREFIX).push_segment(path.as_str())
 }
 
-pub fn schema_key(reference: &SchemaReference) -> Vec<u8> {
-    Key(schema_revisions_prefix(&reference.path))
-        .push_u64(reference.revision)
-        .build()
+pub fn schema_key(reference: &SchemaReference) -> RowKey {
+    schema_revisions_prefix(&reference.path).push_u64(reference.revision)
 }
 
 /// The inverse of [`schema_key`].
@@ -271,54 +293,52 @@ pub(crate) fn parse_schema_key(key: &[u8]) -> Option<SchemaReference> {
     })
 }
 
-pub fn latest_schema_revision_key(path: &NamespacePath) -> Vec<u8> {
-    Key::new(LATEST_SCHEMA_REVISIONS_PREFIX).push_str(path.as_str()).build()
+pub fn latest_schema_revision_key(path: &NamespacePath) -> RowKey {
+    RowKey::new(LATEST_SCHEMA_REVISIONS_PREFIX).push_str(path.as_str())
 }
 
-pub fn api_key_row_key(name: &str) -> Vec<u8> {
-    Key::new(API_KEYS_PREFIX).push_str(name).build()
+pub fn api_key_row_key(name: &str) -> RowKey {
+    RowKey::new(API_KEYS_PREFIX).push_str(name)
 }
 
 /// Key prefix of the index rows for API keys whose token has the digest `hash`.
-pub(crate) fn api_key_hash_index_prefix(hash: Digest) -> Vec<u8> {
-    Key::new(API_KEYS_BY_HASH_PREFIX).push_digest(hash).build()
+pub(crate) fn api_key_hash_index_prefix(hash: Digest) -> RowKey {
+    RowKey::new(API_KEYS_BY_HASH_PREFIX).push_digest(hash)
 }
 
-pub fn api_key_hash_index_key(hash: Digest, name: &str) -> Vec<u8> {
-    Key(api_key_hash_index_prefix(hash)).push_str(name).build()
+pub fn api_key_hash_index_key(hash: Digest, name: &str) -> RowKey {
+    api_key_hash_index_prefix(hash).push_str(name)
 }
 
-pub fn delivery_key(id: &str) -> Vec<u8> {
-    Key::new(DELIVERIES_PREFIX).push_str(id).build()
+pub fn delivery_key(id: &str) -> RowKey {
+    RowKey::new(DELIVERIES_PREFIX).push_str(id)
 }
 
-pub fn target_health_key(namespace: &NamespacePath, target: &str) -> Vec<u8> {
-    Key::new(TARGET_HEALTH_PREFIX)
+pub fn target_health_key(namespace: &NamespacePath, target: &str) -> RowKey {
+    RowKey::new(TARGET_HEALTH_PREFIX)
         .push_segment(namespace.as_str())
         .push_str(target)
-        .build()
 }
 
 /// Key prefix of the rows of all `ConfigSet`s of `namespace`.
-pub(crate) fn managed_keys_prefix(namespace: &NamespacePath) -> Vec<u8> {
-    Key::new(MANAGED_KEYS_PREFIX).push_segment(namespace.as_str()).build()
+pub(crate) fn managed_keys_prefix(namespace: &NamespacePath) -> RowKey {
+    RowKey::new(MANAGED_KEYS_PREFIX).push_segment(namespace.as_str())
 }
 
-pub fn managed_keys_key(namespace: &NamespacePath, set: &str) -> Vec<u8> {
-    Key(managed_keys_prefix(namespace)).push_str(set).build()
+pub fn managed_keys_key(namespace: &NamespacePath, set: &str) -> RowKey {
+    managed_keys_prefix(namespace).push_str(set)
 }
 
-pub fn idempotency_record_key(key: Digest) -> Vec<u8> {
-    Key::new(IDEMPOTENCY_PREFIX).push_digest(key).build()
+pub fn idempotency_record_key(key: Digest) -> RowKey {
+    RowKey::new(IDEMPOTENCY_PREFIX).push_digest(key)
 }
 
-pub fn idempotency_expiry_index_key(ends_at: Timestamp, key: Digest) -> Vec<u8> {
+pub fn idempotency_expiry_index_key(ends_at: Timestamp, key: Digest) -> RowKey {
     // Timestamps are never negative, so they sort correctly as unsigned numbers.
     let millis = u64::try_from(ends_at.as_millis()).unwrap_or(0);
-    Key::new(IDEMPOTENCY_BY_EXPIRY_PREFIX)
+    RowKey::new(IDEMPOTENCY_BY_EXPIRY_PREFIX)
         .push_u64(millis)
         .push_digest(key)
-        .build()
 }
 
 pub(crate) fn parse_idempotency_expiry_index_key(row: &[u8]) -> Option<(Timestamp, Digest)> {
@@ -329,30 +349,26 @@ pub(crate) fn parse_idempotency_expiry_index_key(row: &[u8]) -> Option<(Timestam
 }
 
 /// Key prefix of all versions of a config key.
-pub(crate) fn versions_prefix(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    Key::new(VERSIONS_PREFIX)
+pub(crate) fn versions_prefix(namespace: &NamespacePath, key: &ConfigKey) -> RowKey {
+    RowKey::new(VERSIONS_PREFIX)
         .push_segment(namespace.as_str())
         .push_segment(key.as_str())
-        .build()
 }
 
-pub fn version_key(namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Vec<u8> {
-    Key(versions_prefix(namespace, key)).push_u64(number).build()
+pub fn version_key(namespace: &NamespacePath, key: &ConfigKey, number: u64) -> RowKey {
+    versions_prefix(namespace, key).push_u64(number)
 }
 
-pub fn request_key(id: &RequestId) -> Vec<u8> {
-    Key::new(REQUESTS_PREFIX).push_str(id.as_str()).build()
+pub fn request_key(id: &RequestId) -> RowKey {
+    RowKey::new(REQUESTS_PREFIX).push_str(id.as_str())
 }
 
-pub fn comment_key(id: &RequestId, number: u64) -> Vec<u8> {
-    Key::new(COMMENTS_PREFIX)
-        .push_segment(id.as_str())
-        .push_u64(number)
-        .build()
+pub fn comment_key(id: &RequestId, number: u64) -> RowKey {
+    RowKey::new(COMMENTS_PREFIX).push_segment(id.as_str()).push_u64(number)
 }
 
 /// Key prefix of the index rows for requests in `state`.
-pub(crate) fn request_state_index_prefix(state: RequestState) -> Vec<u8> {
+pub(crate) fn request_state_index_prefix(state: RequestState) -> RowKey {
     let state = match state {
         RequestState::Unknown => 0,
         RequestState::PendingReview => 1,
@@ -362,43 +378,42 @@ pub(crate) fn request_state_index_prefix(state: RequestState) -> Vec<u8> {
         RequestState::Withdrawn => 5,
         RequestState::Superseded => 6,
     };
-    Key::new(REQUESTS_BY_STATE_PREFIX).push_byte(state).build()
+    RowKey::new(REQUESTS_BY_STATE_PREFIX).push_byte(state)
 }
 
 /// Key prefix of the index rows for the published requests that the leader has yet to take back.
-pub(crate) fn expiring_request_index_prefix() -> Vec<u8> {
-    Key::new(REQUESTS_BY_STATE_PREFIX).push_byte(7).build()
+pub(crate) fn expiring_request_index_prefix() -> RowKey {
+    RowKey::new(REQUESTS_BY_STATE_PREFIX).push_byte(7)
 }
 
-pub(crate) fn expiring_request_index_key(id: &RequestId) -> Vec<u8> {
-    Key(expiring_request_index_prefix()).push_str(id.as_str()).build()
+pub(crate) fn expiring_request_index_key(id: &RequestId) -> RowKey {
+    expiring_request_index_prefix().push_str(id.as_str())
 }
 
-pub fn request_state_index_key(state: RequestState, id: &RequestId) -> Vec<u8> {
-    Key(request_state_index_prefix(state)).push_str(id.as_str()).build()
+pub fn request_state_index_key(state: RequestState, id: &RequestId) -> RowKey {
+    request_state_index_prefix(state).push_str(id.as_str())
 }
 
 /// Key prefix of the index rows for requests in the subtree at `path`: all of them, or only the open ones.
-pub(crate) fn request_subtree_index_prefix(path: &NamespacePath, only_open: bool) -> Vec<u8> {
+pub(crate) fn request_subtree_index_prefix(path: &NamespacePath, only_open: bool) -> RowKey {
     let prefix = if only_open {
         OPEN_REQUESTS_BY_SUBTREE_PREFIX
     } else {
         REQUESTS_BY_SUBTREE_PREFIX
     };
-    Key::new(prefix).push_segment(path.as_str()).build()
+    RowKey::new(prefix).push_segment(path.as_str())
 }
 
 /// Key of the index row that lists request `id`, submitted at log index `submitted`, in the subtree at `path`.
-pub fn request_subtree_index_key(path: &NamespacePath, only_open: bool, (submitted, id): (u64, &RequestId)) -> Vec<u8> {
-    Key(request_subtree_index_prefix(path, only_open))
+pub fn request_subtree_index_key(path: &NamespacePath, only_open: bool, (submitted, id): (u64, &RequestId)) -> RowKey {
+    request_subtree_index_prefix(path, only_open)
         .push_u64(submitted)
         .push_str(id.as_str())
-        .build()
 }
 
 /// Key prefix of the index rows for open requests in `namespace`.
-pub(crate) fn open_request_index_prefix(namespace: &NamespacePath) -> Vec<u8> {
-    Key::new(OPEN_REQUESTS_PREFIX).push_segment(namespace.as_str()).build()
+pub(crate) fn open_request_index_prefix(namespace: &NamespacePath) -> RowKey {
+    RowKey::new(OPEN_REQUESTS_PREFIX).push_segment(namespace.as_str())
 }
 
 pub(crate) fn parse_open_request_id(key: &[u8]) -> Option<RequestId> {
@@ -406,32 +421,51 @@ pub(crate) fn parse_open_request_id(key: &[u8]) -> Option<RequestId> {
     RequestId::parse(std::str::from_utf8(id).ok()?).ok()
 }
 
-pub fn open_request_index_key(namespace: &NamespacePath, id: &RequestId) -> Vec<u8> {
-    Key(open_request_index_prefix(namespace)).push_str(id.as_str()).build()
+pub fn open_request_index_key(namespace: &NamespacePath, id: &RequestId) -> RowKey {
+    open_request_index_prefix(namespace).push_str(id.as_str())
 }
 
-pub fn audit_event_key(index: u64, seq: u32) -> Vec<u8> {
-    Key::new(AUDIT_EVENTS_PREFIX).push_u64(index).push_u32(seq).build()
+pub fn audit_event_key(index: u64, seq: u32) -> RowKey {
+    RowKey::new(AUDIT_EVENTS_PREFIX).push_u64(index).push_u32(seq)
 }
 
-pub fn undo_beneath_index_key(index: u64, seq: u32) -> Vec<u8> {
-    Key::new(UNDOS_BENEATH_PREFIX).push_u64(index).push_u32(seq).build()
+pub fn undo_beneath_index_key(index: u64, seq: u32) -> RowKey {
+    RowKey::new(UNDOS_BENEATH_PREFIX).push_u64(index).push_u32(seq)
 }
 
-pub fn settings_record_key(index: u64, seq: u32) -> Vec<u8> {
-    Key::new(SETTINGS_RECORDS_PREFIX).push_u64(index).push_u32(seq).build()
+pub fn settings_record_key(index: u64, seq: u32) -> RowKey {
+    RowKey::new(SETTINGS_RECORDS_PREFIX).push_u64(index).push_u32(seq)
 }
 
 /// Key prefix of the index rows for audit events in the subtree at `path`.
-pub(crate) fn audit_subtree_index_prefix(path: &NamespacePath) -> Vec<u8> {
-    Key::new(AUDIT_BY_SUBTREE_PREFIX).push_segment(path.as_str()).build()
+pub(crate) fn audit_subtree_index_prefix(path: &NamespacePath) -> RowKey {
+    RowKey::new(AUDIT_BY_SUBTREE_PREFIX).push_segment(path.as_str())
 }
 
-pub fn audit_subtree_index_key(path: &NamespacePath, index: u64, seq: u32) -> Vec<u8> {
-    Key(audit_subtree_index_prefix(path))
+pub fn audit_subtree_index_key(path: &NamespacePath, index: u64, seq: u32) -> RowKey {
+    audit_subtree_index_prefix(path).push_u64(index).push_u32(seq)
+}
+
+pub fn inherited_events_key(subtree: &NamespacePath, index: u64, record: u32) -> RowKey {
+    RowKey::new(INHERITED_EVENTS_PREFIX)
+        .push_segment(subtree.as_str())
         .push_u64(index)
-        .push_u32(seq)
-        .build()
+        .push_u32(record)
+}
+
+/// Key prefix of the creations and deletions of the namespace at `path`.
+pub(crate) fn lifetime_prefix(path: &NamespacePath) -> RowKey {
+    RowKey::new(LIFETIMES_PREFIX).push_segment(path.as_str())
+}
+
+pub fn lifetime_key(path: &NamespacePath, index: u64, is_created: bool) -> RowKey {
+    lifetime_prefix(path).push_u64(index).push_byte(u8::from(is_created))
+}
+
+/// Returns the log index, and whether that entry created the namespace.
+pub(crate) fn parse_lifetime_key(key: &[u8]) -> Option<(u64, bool)> {
+    let (is_created, rest) = key.split_last()?;
+    Some((u64::from_be_bytes(*rest.last_chunk::<8>()?), *is_created == 1))
 }
 
 /// Parses the log index and sequence number from the end of an audit key.
@@ -454,13 +488,39 @@ pub(crate) fn prefix_upper_bound(prefix: &[u8]) -> Option<Vec<u8>> {
     None
 }
 
-struct Key(Vec<u8>);
+/// A row's key, or a prefix of one. A write builds dozens of them, so those of a usual length stay off the heap.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RowKey(SmallVec<[u8; 96]>);
 
-impl Key {
+impl Deref for RowKey {
+    type Target = [u8];
+
+    fn deref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl Borrow<[u8]> for RowKey {
+    fn borrow(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl From<&[u8]> for RowKey {
+    fn from(bytes: &[u8]) -> Self {
+        Self(SmallVec::from_slice(bytes))
+    }
+}
+
+impl From<RowKey> for Vec<u8> {
+    fn from(key: RowKey) -> Self {
+        key.to_vec()
+    }
+}
+
+impl RowKey {
     fn new(prefix: u8) -> Self {
-        let mut bytes = Vec::with_capacity(96);
-        bytes.push(prefix);
-        Self(bytes)
+        Self(SmallVec::from_slice(&[prefix]))
     }
 
     fn push_str(mut self, text: &str) -> Self {
@@ -491,10 +551,6 @@ impl Key {
     fn push_u32(mut self, number: u32) -> Self {
         self.0.extend_from_slice(&number.to_be_bytes());
         self
-    }
-
-    fn build(self) -> Vec<u8> {
-        self.0
     }
 }
 

@@ -34,6 +34,7 @@ mod record_headers;
 mod recover;
 mod replica_hash;
 mod rewrite;
+mod shared_changes;
 pub mod snapshot;
 mod snapshot_dir;
 mod state;

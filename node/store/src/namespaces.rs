@@ -1,15 +1,25 @@
 //! The map of all namespaces that readers share, and how a batch replaces it without copying it.
 //!
 //! The map before the last change is kept. Once no reader holds it, it catches up and becomes the next map.
+//!
+//! Temporary roles in the map end by this node's clock, so reads need neither a log entry nor a quorum to refuse them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::{SystemTime, UNIX_EPOCH};
 
-use confman_core::ids::NamespacePath;
-use confman_core::namespace::ConfigNamespace;
+use confman_core::ids::{NamespacePath, Timestamp};
+use confman_core::namespace::{ConfigNamespace, RoleClock};
 use confman_core::schema_changes::SchemaChanges;
 use confman_core::snapshot::NamespaceMap;
 use parking_lot::Mutex;
+
+const NODE_CLOCK: RoleClock = RoleClock::Node(now);
+
+fn now() -> Timestamp {
+    let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    Timestamp::from_millis(i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX))
+}
 
 /// The namespaces that a batch has changed; `None` marks a deleted one.
 pub(crate) type ChangedNamespaces = BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>;
@@ -28,8 +38,9 @@ type Previous = (Arc<NamespaceMap>, ChangedNamespaces);
 impl Namespaces {
     /// `map` is that of the state at the log `index`.
     pub(crate) fn new(map: NamespaceMap, index: u64) -> Self {
+        let for_readers = map.into_iter().map(|(path, it)| (path, it.judged_by(NODE_CLOCK)));
         Self {
-            map: Arc::new(map),
+            map: Arc::new(for_readers.collect()),
             schema_changes: Arc::new(SchemaChanges::after(index)),
             previous: Arc::default(),
         }
@@ -68,7 +79,7 @@ impl Namespaces {
 fn apply(map: &mut NamespaceMap, changes: ChangedNamespaces) {
     for (path, namespace) in changes {
         match namespace {
-            Some(namespace) => map.insert(path, namespace),
+            Some(namespace) => map.insert(path, namespace.judged_by(NODE_CLOCK)),
             None => map.remove(&path),
         };
     }

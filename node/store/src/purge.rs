@@ -1,7 +1,7 @@
 //! Removes the bytes that a sweep has replaced from this member's files: first from the state, then from the snapshot,
 //! then from the log. Each step checks its result and can be repeated. The caller sees to the free space.
 //!
-//! A *sweep* erases, expires or re-encrypts stored values through Raft, but their old bytes stay in RocksDB's files, in
+//! A sweep erases, expires or re-encrypts stored values through Raft, but their old bytes stay in RocksDB's files, in
 //! the snapshot and in the log entries that wrote them. Each member therefore runs a *purge* of its own:
 //! `rewrite_state`, `replace_old_snapshot`, then `compact_log`. The last step also needs Raft's own log purge, which
 //! only drops entries, to have passed the end of the sweep.

@@ -28,6 +28,7 @@ use crate::keys::{self, Family};
 use crate::model::to_log_position;
 use crate::namespaces::Namespaces;
 use crate::options::Options;
+use crate::shared_changes::SharedChanges;
 use crate::snapshot_dir::{PartialSnapshot, SnapshotDir};
 
 /// All config namespaces by path. Kept in memory, because every request needs some of them.
@@ -60,6 +61,7 @@ impl VisibleState {
     pub(crate) fn load(generation: Arc<Generation>) -> Result<Self, ReadError> {
         let applied = generation.read_applied_row()?;
         let mut namespaces = NamespaceMap::new();
+        let mut shared_changes = SharedChanges::default();
         let mut rows = generation
             .database()
             .raw_iterator_cf(generation.column_family(Family::State));
@@ -68,7 +70,7 @@ impl VisibleState {
             if key.first() != Some(&keys::NAMESPACES_PREFIX) {
                 break;
             }
-            let namespace: ConfigNamespace = decode_row(key, value)?;
+            let namespace = shared_changes.complete(&*generation, decode_row(key, value)?)?;
             namespaces.insert(namespace.path.clone(), Arc::new(namespace));
             rows.next();
         }

@@ -6,14 +6,16 @@
 //! A view has two sources: rows from a RocksDB snapshot, and the in-memory `VisibleState` with the namespaces and
 //! indexes. The snapshot is taken later, so the rows can be newer. `stored_rollout` and `find_expiring` allow for that.
 //!
-//! In this module and its children, *held* values are earlier versions that a view shows in place of the live ones, as
-//! for a reader from whom a rollout withholds a change. See `with_held_values`.
+//! A view can show some keys in an earlier state; see [`SnapshotView::with_earlier_values`].
 
 mod audit;
 #[cfg(test)]
 mod damage_tests;
 mod effective;
 mod indexed;
+mod inherited;
+#[cfg(test)]
+mod inherited_tests;
 mod listing;
 mod requests;
 pub(crate) mod rows;
@@ -34,14 +36,14 @@ use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId};
 use confman_core::log_time::TimeResets;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::PublishRequest;
-use confman_core::rollout::{HeldValues, Rollout};
+use confman_core::rollout::{EarlierValues, Rollout};
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::StateView as _;
 use rocksdb::{DB, ReadOptions, SnapshotWithThreadMode};
 use tokio::sync::watch;
 
-pub use self::audit::{AuditPosition, AuditRange, FilterAction};
-pub use self::listing::{LiveRange, Page, PageBudget, ScanOrder};
+pub use self::audit::FilterAction;
+pub use self::listing::{AuditPosition, AuditRange, LiveRange, Page, PageBudget, ScanOrder};
 pub use self::requests::{RequestRange, RequestSources};
 use self::rows::{RowSource, View};
 use crate::codec::AppliedRow;
@@ -49,6 +51,7 @@ use crate::generation::{Generation, ReadError, StateRecord, decode_row};
 use crate::indexes::{ExpiringRequests, Indexes};
 use crate::keys::{self, Family};
 use crate::model::NodeId;
+use crate::shared_changes::SharedChanges;
 use crate::state::{NamespaceMap, SharedState, VisibleState};
 
 const MAX_CACHED_API_KEYS: usize = 10_000;
@@ -65,7 +68,7 @@ pub struct SnapshotRows<'r> {
     state: &'r VisibleState,
     /// Taken lazily on the first row read, because some readers need only the in-memory namespaces.
     snapshot: OnceCell<SnapshotWithThreadMode<'r, DB>>,
-    held: RefCell<Option<Arc<HeldValues>>>,
+    earlier: RefCell<Option<Arc<EarlierValues>>>,
     /// See [`VisibleState::newest_expiring`]. Taken right after the snapshot.
     newest_expiring: OnceCell<Arc<ExpiringRequests>>,
 }
@@ -150,8 +153,8 @@ impl RowSource for SnapshotRows<'_> {
         )
     }
 
-    fn held_values(&self) -> Option<Arc<HeldValues>> {
-        self.held.borrow().clone()
+    fn earlier_values(&self) -> Option<Arc<EarlierValues>> {
+        self.earlier.borrow().clone()
     }
 
     fn raise_fault_if_corrupt<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
@@ -198,12 +201,12 @@ impl SnapshotView<'_> {
         cluster.map_or_default(|it| it.time_resets.clone())
     }
 
-    /// Runs `read` with the keys in `held` shown in their earlier state: in entries, live versions, lists of keys and
-    /// effective views.
-    pub fn with_held_values<T>(&self, held: Option<HeldValues>, read: impl FnOnce() -> T) -> T {
-        let outer = self.0.held.replace(held.map(Arc::new));
+    /// Runs `read` with the keys in `earlier` shown in their earlier state: in entries, live versions, lists of keys
+    /// and effective views.
+    pub fn with_earlier_values<T>(&self, earlier: Option<EarlierValues>, read: impl FnOnce() -> T) -> T {
+        let outer = self.0.earlier.replace(earlier.map(Arc::new));
         let result = read();
-        self.0.held.replace(outer);
+        self.0.earlier.replace(outer);
         result
     }
 
@@ -215,7 +218,9 @@ impl SnapshotView<'_> {
             return Ok(self.0.namespace(path).and_then(|found| found.rollout.clone()));
         }
         let stored: Option<ConfigNamespace> = self.0.get_record(Family::State, &keys::namespace_key(path))?;
-        Ok(stored.and_then(|found| found.rollout))
+        let Some(stored) = stored else { return Ok(None) };
+        let complete = SharedChanges::default().complete(self, stored);
+        Ok(self.0.raise_fault_if_corrupt(complete)?.rollout)
     }
 
     /// Returns the position of the last entry that this view is guaranteed to contain. It may contain later ones.
@@ -249,7 +254,7 @@ impl StateReader {
         let rows = SnapshotRows {
             shared: &self.shared,
             snapshot: OnceCell::new(),
-            held: RefCell::default(),
+            earlier: RefCell::default(),
             newest_expiring: OnceCell::new(),
             state: &state,
         };
@@ -286,7 +291,7 @@ impl StateReader {
             live => live?.map(Arc::new),
         };
         if let Some(version) = &live {
-            cache.insert(row, version, epoch);
+            cache.insert(row.into(), version, epoch);
         }
         Ok(live)
     }
@@ -316,13 +321,18 @@ impl StateReader {
         };
         let found = view.version(namespace, key, number)?.map(Arc::new);
         if let Some(version) = &found {
-            cache.insert(row, version, epoch);
+            cache.insert(row.into(), version, epoch);
         }
         Ok(found)
     }
 
     pub fn get_request(&self, id: &RequestId) -> Result<Option<PublishRequest>, ReadError> {
         self.latest_view().request(id)
+    }
+
+    /// Like [`Self::get_request`], without copying a cached request.
+    pub fn get_shared_request(&self, id: &RequestId) -> Result<Option<Arc<PublishRequest>>, ReadError> {
+        self.latest_view().shared_request(id)
     }
 
     /// Returns the API key whose token has the digest `hash`, even if it is expired or revoked. Found keys are cached.

@@ -1,13 +1,10 @@
 //! Finds the values that a change is compared with. Diffs, approver rules and warnings all start from
 //! [`History::last_good_as_of`].
 //!
-//! The published value is often the wrong one to compare with: it may be *unsettled*, that is temporary or not through
-//! its rollout. A key's *stack* lists the values that readers can have, newest first, down to the settled one; each is
-//! a *layer*. The *last good* value is the newest permanent layer that has not failed. If `pool` was 20, and 999 then
-//! failed in the canary, a request for 30 is shown as a change from 20.
+//! The published value is often the wrong one to compare with: it may be
+//! [unsettled](confman_core::unsettled::Unsettled). [`Baseline`] finds the last good value instead.
 //!
-//! A value *carries* an earlier change if it keeps that change's edits, such as a line in a file. See
-//! `docs/adr/0043-unsettled-changes.md`.
+//! See `docs/adr/0043-unsettled-changes.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +13,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::places::Edits;
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::request_names::{ById, RequestNames};
-use confman_core::rollout::HeldValues;
+use confman_core::rollout::EarlierValues;
 use confman_core::snapshot::{Snapshot, inheritance_layers};
 use confman_core::unsettled::{Cause, Changed, History, Layer, Stack, Unsettled, View, Withheld};
 use confman_core::value::ConfigValue;
@@ -26,6 +23,9 @@ use super::remains::Remains;
 use super::{Gate, MayRead};
 
 /// Looks beneath the unsettled changes that concern one namespace.
+///
+/// A key's *last good* value is the newest permanent layer of its [`Stack`] that has not failed. If `pool` was 20, and
+/// 999 then failed in the canary, a request for 30 is shown as a change from 20.
 pub struct Baseline<'a, V> {
     pub(crate) gate: &'a Gate<'a, V>,
     pub(crate) namespace: &'a NamespacePath,
@@ -353,13 +353,13 @@ pub fn permanent_layer<V: Snapshot>(view: &V, namespace: &NamespacePath, key: &C
 }
 
 /// Returns the permanent version of every key of `path` and its ancestors that a temporary change has written.
-pub fn permanent_values_of<V: Snapshot>(view: &V, path: &NamespacePath) -> Result<HeldValues, V::Error> {
+pub fn permanent_values_of<V: Snapshot>(view: &V, path: &NamespacePath) -> Result<EarlierValues, V::Error> {
     let mut ids = Vec::new();
     for owner in path.self_and_ancestors() {
         ids.extend(view.expiring_ids_in(&owner)?);
     }
 
-    let mut values = HeldValues::default();
+    let mut values = EarlierValues::default();
     let mut history = History::new(view);
     for id in ids {
         let Some(request) = view.request(&id)? else {

@@ -1,10 +1,8 @@
 //! Computes the effective values before and after a publish request, for reviewers and webhooks. Secrets are
 //! masked.
 //!
-//! The old side of a diff is the *last good* value, which ignores temporary and failed changes. If `pool` was 20 and
-//! 999 has failed, a request for 30 is shown as 20 → 30. `unsettled_changes` lists the temporary changes and those in a
-//! rollout separately. They form the key's *stack*, newest first, and each value in it is a *layer*. A *place* is a
-//! part of a file or object that a change has edited.
+//! The old side of a diff is the last good value (`baseline.rs`). If `pool` was 20 and 999 has failed, a request for 30
+//! is shown as 20 → 30. `unsettled_changes` lists the temporary changes and those in a rollout separately.
 
 use std::collections::BTreeSet;
 
@@ -142,7 +140,8 @@ fn diff_from<'r, V: Snapshot>(
     {
         // The old side is not the version that the request builds on. If that version is a secret, the new value may
         // repeat it, and must be masked too.
-        is_secret |= gate.has_secrets(&gate.view.version(namespace, key, change.base_version)?);
+        let base = gate.view.version(namespace, key, change.base_version)?;
+        is_secret |= base.is_some_and(|base| gate.is_secret(&base) && !gate.is_only_erased(&base));
     }
     Ok(KeyDiff { key, before, after }.mask_if(is_secret))
 }
@@ -260,13 +259,14 @@ fn load_value<V: Snapshot>(gate: &Gate<'_, V>, key: &ConfigKey, origin: &Origin)
     Ok(stored_value(gate, &origin.namespace, origin.version, version))
 }
 
-/// `version` is `None` if retention has dropped version `number`.
+/// `version` is `None` if retention has dropped version `number`. An erased value is just as unknown, but no secret.
 fn stored_value<V: Snapshot>(
     gate: &Gate<'_, V>,
     namespace: &NamespacePath,
     number: u64,
     version: Option<Version>,
 ) -> EffectiveValue {
+    let version = version.filter(|version| !gate.is_only_erased(version));
     EffectiveValue {
         namespace: namespace.clone(),
         version: Some(number),

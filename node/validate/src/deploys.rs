@@ -1,8 +1,6 @@
 //! Validates a deploy as a direct write of several keys, and its withdrawal as both an undo and an abort.
 //!
-//! A *deploy* is an edit of an adopted `ConfigMap`, as by `helm upgrade`, which the operator publishes without review.
-//! It is *applied* if pods have its values already, and *staged* if it was published ahead of its canary. See "Life of
-//! a deploy" in `docs/development/architecture.md`.
+//! See [`confman_core::deploy`], and "Life of a deploy" in `docs/development/architecture.md`.
 //!
 //! A rollout may *withhold* published changes from the `ConfigMap`, so a deploy is not simply added to the published
 //! values. `missing` lists the changes without which it must be valid too. `bases` has the files that it was merged

@@ -55,6 +55,11 @@ impl<'a, V: Snapshot> Gate<'a, V> {
         versions.into_iter().any(|version| self.is_secret(version))
     }
 
+    /// Returns whether `version` is hidden only because its bytes were erased. That says nothing of the key's other values.
+    pub fn is_only_erased(&self, version: &Version) -> bool {
+        version.is_erased() && !version.is_sensitive && !self.is_secret_key(&version.namespace, &version.key)
+    }
+
     /// Flags `version` if it is secret, so that the API's views leave out its value.
     pub fn mask(&self, version: Version) -> Version {
         Version {

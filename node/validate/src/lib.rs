@@ -8,8 +8,7 @@
 //! Handlers also use the validator for dry runs, warnings and schema lookups, and its `Gate` to tell which values are
 //! secret.
 //!
-//! Two terms recur. A namespace's *lineage* is itself and its ancestors, nearest first. Its inheritance *layers*, or
-//! *providers*, are those of them that it gets values from.
+//! A namespace's inheritance layers are the providers in its lineage: those that it gets values from.
 //!
 //! Most commands are cheap, so a caller can first try a copy made by `inline` or `quick`. Such a copy fails with
 //! `TakesLong` before any expensive step (`defer_if`), and the caller then repeats the call with the full validator on
@@ -52,10 +51,10 @@ mod warnings;
 use std::sync::Arc;
 
 use confman_core::access::Action;
-use confman_core::apply::{assumed, dry_run};
+use confman_core::apply::{Transition, apply, assumed, dry_run, dry_run_with_rows};
 use confman_core::effect::Edit;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
-use confman_core::namespace::{ConfigNamespace, is_authorized, iter_lineage, schema_lineage};
+use confman_core::namespace::{Channel, ConfigNamespace, is_authorized, iter_lineage, schema_lineage};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
 use confman_core::proposal::{
@@ -162,6 +161,27 @@ impl Validator {
             return Ok(assumed::apply(view, position, &proposal)?.result);
         }
         dry_run(view, position, &proposal)
+    }
+
+    /// Like [`Self::dry_run`], with the rows that decide what applications get. Where HTTP is closed, a caller who
+    /// `has_kubernetes_login` would act through a Kubernetes object, to the same effect.
+    pub fn dry_run_with_rows<V: Snapshot>(
+        &self,
+        view: &V,
+        command: Command,
+        has_kubernetes_login: bool,
+    ) -> Result<Transition, V::Error> {
+        let (position, proposal) = (self.next_position(), self.proposal(command));
+        let over_http = dry_run_with_rows(view, position, &proposal, Channel::Http)?;
+        if has_kubernetes_login && matches!(over_http.result, Err(Rejection::ChannelClosed { .. })) {
+            return dry_run_with_rows(view, position, &proposal, Channel::Kubernetes);
+        }
+        Ok(over_http)
+    }
+
+    /// Like [`Self::dry_run`], with every row that `command` would write.
+    pub fn transition<V: Snapshot>(&self, view: &V, command: Command) -> Result<Transition, V::Error> {
+        apply(view, self.next_position(), &self.proposal(command))
     }
 
     fn next_position(&self) -> LogPosition {
@@ -282,10 +302,10 @@ impl Validator {
                 review.verdict = self.validate_request(view, &review.request_id, http_reviewer(&review.review))?;
             }
             Command::ActivateStandby(activate) => activate.verdict = self.validate_activation(view, activate)?,
-            Command::PublishWaiting(held) => match self.validate_timed_step(view, &held.request_id) {
+            Command::PublishWaiting(waiting) => match self.validate_timed_step(view, &waiting.request_id) {
                 // No client is waiting for the result, so record the rejection in the log.
-                Err(ValidationError::Refused(rejection)) => held.refusal = Some(rejection.to_string()),
-                verdict => held.verdict = verdict?,
+                Err(ValidationError::Refused(rejection)) => waiting.refusal = Some(rejection.to_string()),
+                verdict => waiting.verdict = verdict?,
             },
             Command::VerifyPullRequests(verify) => {
                 verify.verdict = self.validate_request(view, &verify.request_id, None)?;
@@ -338,6 +358,7 @@ impl Validator {
             | Command::RevokeApiKey(_)
             | Command::RecordDelivery(_)
             | Command::RecordManagedKeys(_)
+            | Command::RecordManualChange(_)
             | Command::RecoverCluster(_)
             | Command::CompareReplicas(_)
             | Command::ReportPullRequestCheck(_)

@@ -169,7 +169,11 @@ impl Validator {
             None if descendant_namespaces(view.namespaces(), owner).next().is_none() => return Ok(None),
             None => {
                 let create = || Arc::new(DescendantMarks::new(Arc::clone(&self.marks.answer_bytes)));
-                Arc::clone(self.marks.by_owner.write().entry(owner.clone()).or_insert_with(create))
+                let (mut by_owner, existing) = (self.marks.by_owner.write(), view.namespaces());
+                if by_owner.len() > 2 * existing.len() {
+                    by_owner.retain(|path, _| existing.contains_key(path));
+                }
+                Arc::clone(by_owner.entry(owner.clone()).or_insert_with(create))
             }
         };
 
@@ -213,11 +217,15 @@ impl Validator {
         self.limits.schema_bytes / 4
     }
 
-    /// The root's answers stay, since every view depends on them and they cost most.
+    /// The root's answers stay if they leave room for others, since every view depends on them and they cost most.
     fn forget_answers_if_full(&self) {
-        if self.marks.answer_bytes.load(Ordering::Relaxed) > self.max_answer_bytes() {
-            self.marks.answer_bytes.store(0, Ordering::Relaxed);
-            self.marks.by_owner.write().retain(|owner, _| owner.is_root());
+        if self.marks.answer_bytes.load(Ordering::Relaxed) <= self.max_answer_bytes() {
+            return;
         }
+        let mut by_owner = self.marks.by_owner.write();
+        by_owner.retain(|owner, _| owner.is_root());
+        let root = by_owner.values().next();
+        let kept = root.map_or(0, |marks| marks.forget_answers_above(self.max_answer_bytes() / 2));
+        self.marks.answer_bytes.store(kept, Ordering::Relaxed);
     }
 }

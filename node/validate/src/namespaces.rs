@@ -1,7 +1,6 @@
 //! Validates whole namespaces, against either their current schemas or one that is about to be bound.
 //!
-//! A namespace's *lineage* is itself and its ancestors, and its *layers* are those of them that it gets values from,
-//! both nearest first. To try a schema, `lineage_with_schema` binds it in a copy of the lineage.
+//! To try a schema, `lineage_with_schema` binds it in a copy of the lineage.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -196,7 +195,7 @@ impl Validator {
         if self.host.is_offline() || !governance.inherit {
             return Ok(());
         }
-        let (cluster, roles) = (view.cluster()?, &governance.roles);
+        let (cluster, roles) = (view.cluster()?, &governance.roles_at(self.host.now()));
         if !grants_new_right(roles, &ancestors, Action::ReadPublished)
             && !cluster.is_some_and(|cluster| grants_new_secret_access(&cluster, &ancestors, roles))
         {

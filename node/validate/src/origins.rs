@@ -1,9 +1,8 @@
 //! Remembers where keys get their values from, across views that differ only in which temporary changes have ended.
 //!
-//! An *origin* is the namespace and version that give a key its effective value. `served.rs` builds a view for many
-//! combinations of ended (omitted) changes, but the end of a temporary change affects only its own keys. If one change
-//! sets `a` and another `b`, the origin of `a` is thus the same whether or not the second has ended, and is looked up
-//! once for both views.
+//! `served.rs` builds a view for many combinations of ended (omitted) changes, but the end of a temporary change
+//! affects only its own keys. If one change sets `a` and another `b`, the origin of `a` is thus the same whether or not
+//! the second has ended, and is looked up once for both views.
 
 use std::collections::BTreeMap;
 

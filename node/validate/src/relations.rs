@@ -1,10 +1,8 @@
 //! Checks an edit against the schema rules that relate several keys ("relations"), in each view that applications can
 //! get.
 //!
-//! A change is *unsettled* while it is temporary, or a rollout has not finished with it. A rollout lists its unfinished
-//! changes in its *ledger*. A *view* is a namespace's effective values without some unsettled changes, which the code
-//! calls `omitted`. The *published* view omits none, and the *last good* view omits all those of the ledger. An
-//! *ending* is an undo or an expiry.
+//! A view is given by the [unsettled](confman_core::unsettled::Unsettled) changes that it omits. The *published* view
+//! omits none, and the last good view all those of the ledger.
 //!
 //! For example, a schema requires `cert` if `tls` is true, and `cert` was set by a change that expires in an hour.
 //! Setting `tls` to true is valid in the published view, but is refused because of the view after the expiry. Only
@@ -225,7 +223,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
 
     /// Lists the temporary changes of this view, and the unsettled changes whose end would let the edit through to it.
     ///
-    /// An override in a descendant normally *shields* it from an ancestor's edit of that key. If the override is
+    /// An override in a descendant normally shields it from an ancestor's edit of that key. If the override is
     /// temporary or still in a rollout, it can vanish, and the descendant then inherits the edit. `unshielded` lists
     /// the changes behind such overrides.
     fn changes_that_may_end(&mut self) -> Result<Vec<Arc<Unsettled>>, ValidationError<V::Error>> {

@@ -6,9 +6,7 @@
 //! command that starts or withdraws changes: the log indexes of those that it found valid together. `relations.rs`
 //! defines the terms, and checks a change when it is published.
 //!
-//! A rollout's *ledger* lists its unfinished changes. An *attempt* is one pass of a batch through the stages and the
-//! bake. A change is *served* if it is running or paused, so that some readers have it and can lose it again. A view is
-//! given by the changes that it omits, and the *last good* view omits all. Nothing here alters the rollout:
+//! A view is given by the changes that it omits, and the last good view omits all. Nothing here alters the rollout:
 //! `after_starting` and `after_aborting` return a copy as it would be. A `Batch` has the rollout's revision, so that
 //! the state machine can tell whether it is outdated.
 
@@ -21,7 +19,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::iter_lineage;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{DecideRollout, RolloutDecision, UndoWrite};
-use confman_core::rollout::{Batch, Choice, HeldValues, Rollout, WithheldChange, governing_rollout};
+use confman_core::rollout::{Batch, Choice, EarlierValues, Rollout, WithheldChange, governing_rollout};
 use confman_core::rollout_settings::RolloutScope;
 use confman_core::schema::Violation;
 use confman_core::snapshot::{RolloutSnapshot, Snapshot, inheritance_layers, iter_ancestry, lineage};
@@ -319,15 +317,15 @@ impl Validator {
     ) -> Result<Option<String>, ValidationError<V::Error>> {
         let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.is_for_everyone);
         // `false` stands for the readers outside the current stage, and `true` for those in it, who exist only during
-        // an attempt. `held_values` takes the changes that a reader has, and returns the earlier versions that it sees
-        // in place of the others.
+        // an attempt. `earlier_values` takes the changes that a reader has, and returns the earlier versions that it
+        // sees in place of the others.
         let audiences = [Some(false), rollout.attempt.as_ref().map(|_| true)];
         for namespace in &governed_namespaces(view, path)? {
             for is_selected in audiences.into_iter().flatten() {
                 let has = |it: &WithheldChange| (is_selected || is_baking) && it.is_running();
                 let (before, after) = (
-                    rollout.held_values(has),
-                    rollout.held_values(|it| batch.contains(&it.index) || has(it)),
+                    rollout.earlier_values(has),
+                    rollout.earlier_values(|it| batch.contains(&it.index) || has(it)),
                 );
                 if let Some(violation) = self.first_new_violation(view, namespace, Some(before), after)? {
                     return Ok(Some(format!(
@@ -344,8 +342,8 @@ impl Validator {
         &self,
         view: &V,
         namespace: &NamespacePath,
-        before: Option<HeldValues>,
-        after: HeldValues,
+        before: Option<EarlierValues>,
+        after: EarlierValues,
     ) -> Result<Option<String>, ValidationError<V::Error>> {
         let active = self.active_schemas(view, namespace)?;
         let (schemas, layers) = (&active.schema_set, inheritance_layers(view.namespaces(), namespace));
@@ -353,14 +351,14 @@ impl Validator {
             return Ok(None);
         }
         self.defer_if(true)?;
-        let violations = |held| {
+        let violations = |earlier| {
             let validate = || Ok(schemas.violations(ViewObject::new(self, view).load(layers.iter())?));
-            view.with_held_values::<Result<_, ValidationError<V::Error>>>(held, validate)
+            view.with_earlier_values::<Result<_, ValidationError<V::Error>>>(earlier, validate)
         };
         let mut found = violations(Some(after))?;
-        for held in [before, None] {
+        for earlier in [before, None] {
             if !found.is_empty() {
-                remove_known(&mut found, &violations(held)?);
+                remove_known(&mut found, &violations(earlier)?);
             }
         }
         self.mask_violations(view, &layers, schemas, &mut found)?;

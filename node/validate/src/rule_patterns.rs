@@ -5,9 +5,9 @@
 //! those rules. For example, changing `db` from `{url: a, pool: 5}` to `{url: a, pool: 9}` matches `db.pool`, but not
 //! `db.url`. A missed pattern lets a change skip an approver, so in doubt a pattern matches.
 //!
-//! An *origin* is the namespace and version that give a key its effective value. `Effect::replacements` lists the
-//! origins before and after the edit, for the edited namespace and for its descendants. A key with temporary or failed
-//! changes appears once more, with the older version that those changes cover.
+//! `Effect::replacements` lists the origins before and after the edit, for the edited namespace and for its
+//! descendants. A key with temporary or failed changes appears once more, with the older version that those changes
+//! cover.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,10 +1,9 @@
 //! Evaluates schemas in the views that unsettled changes can lead to. The core lists those
 //! views and resolves their keys (`docs/adr/0043-unsettled-changes.md`).
 //!
-//! A change is unsettled while it is temporary, or a rollout has not finished with it. A `View` names the namespaces
-//! that contribute values (`providers`) and the unsettled changes to leave out (`omitted`), such as a kill switch that
-//! will expire. This module builds the JSON document of such a view, and compares the violations of two of them.
-//! `relations.rs` and `rollout.rs` decide which views to compare.
+//! A `View` names the namespaces that contribute values (`providers`) and the unsettled changes to leave out
+//! (`omitted`), such as a kill switch that will expire. This module builds the JSON document of such a view, and
+//! compares the violations of two of them. `relations.rs` and `rollout.rs` decide which views to compare.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -234,7 +233,7 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
         let mut view = View { providers, omitted };
         let permanent = self.resolve(unsettled_keys.clone(), &view, &Unpublished::default())?;
         view.omitted
-            .retain(|change| withheld.changes().iter().any(|held| held.change.index == change.index));
+            .retain(|change| withheld.changes().iter().any(|it| it.change.index == change.index));
         let delivered = self.resolve(unsettled_keys, &view, &Unpublished::default())?;
         let mut baselines = vec![permanent, delivered];
         baselines.dedup();

@@ -66,7 +66,7 @@ impl Validator {
         id: &RequestId,
         actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
-        let Some(request) = view.request(id)? else {
+        let Some(request) = view.shared_request(id)? else {
             return Ok(None);
         };
         let namespace = view.namespace(&request.namespace)?;
@@ -99,7 +99,7 @@ impl Validator {
         view: &V,
         id: &RequestId,
     ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
-        if view.request(id)?.is_some_and(|request| request.awaits_expiry()) {
+        if view.shared_request(id)?.is_some_and(|request| request.awaits_expiry()) {
             self.validate_undo(view, id, None)
         } else {
             self.validate_request(view, id, None)

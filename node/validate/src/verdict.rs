@@ -6,8 +6,7 @@
 //! reads more state must record that too, in the `ReadSet`. Recording too much makes unrelated writes outdate each
 //! other.
 //!
-//! An edit's *effect* lists each key's origin before and after, in the namespace and in every descendant that inherits
-//! from it. A schema is *property-only* if none of its keywords relates several keys.
+//! A schema is *property-only* if none of its keywords relates several keys.
 
 use std::sync::Arc;
 

@@ -14,7 +14,7 @@ use super::{MAX_INLINE_KEYS, MAX_KEYS, ValidationError, Validator};
 use crate::large_work::InputMeter;
 
 /// One namespace's contribution to the object, with the data needed to remove it again.
-struct Layer {
+struct Contribution {
     namespace: NamespacePath,
     /// The value that each key had before this layer was added.
     replaced: Vec<(ConfigKey, Option<ParsedValue>)>,
@@ -28,7 +28,7 @@ pub(super) struct ViewObject<'a, V> {
     state: &'a V,
     object: NamespaceDocument,
     /// The layers currently in `object`, from the root down.
-    layers: Vec<Layer>,
+    layers: Vec<Contribution>,
     /// Counts the parsed values. It is the last field, so that they are freed before its permit is released.
     pub(super) meter: InputMeter,
 }
@@ -95,7 +95,7 @@ impl<'a, V: Snapshot> ViewObject<'a, V> {
             }
         }
 
-        self.layers.push(Layer {
+        self.layers.push(Contribution {
             namespace: namespace.clone(),
             replaced,
             final_keys: None,

@@ -1,8 +1,8 @@
 //! Resolves the compiled schemas for each effective view that an edit affects. Many namespaces usually share few
 //! schemas, so each distinct set is built once.
 //!
-//! A view's schemas are those that its namespace and its ancestors bind, which are their *owners*. Its *applications*
-//! are the segments of its path, as Spring application names: in `/shop/orders`, schemas also check the settings inside
+//! A view's schemas are those that its namespace and its ancestors bind, each as its `owner`. Its *applications* are
+//! the segments of its path, as Spring application names: in `/shop/orders`, schemas also check the settings inside
 //! `orders.yml`. A view is a *bystander* if no schema below the edited namespace concerns an edited key, and it then
 //! gets only the schemas from the edited namespace upwards.
 

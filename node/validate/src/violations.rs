@@ -1,9 +1,10 @@
 //! Finds the schema violations that a change adds to the effective views of its namespace and descendants.
 //!
-//! Violations that a view has already do not refuse a change. While other changes are *unsettled* (temporary, or not
-//! through their rollout), applications can get views other than the published one. `relations.rs` checks those for
-//! schemas that relate several keys. For a schema that judges each key alone (`is_property_only`), it is enough to
-//! compare each new value with the last good one, which lies beneath the unsettled changes.
+//! Violations that a view has already do not refuse a change. While other changes are
+//! [unsettled](confman_core::unsettled::Unsettled), applications can get views other than the published one.
+//! `relations.rs` checks those for schemas that relate several keys. For a schema that judges each key alone
+//! (`is_property_only`), it is enough to compare each new value with the last good one, which lies beneath the
+//! unsettled changes.
 
 use std::collections::BTreeMap;
 

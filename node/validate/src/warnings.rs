@@ -7,9 +7,8 @@
 //! are the only ones that `workflow.warnings: deny` refuses. All others only inform reviewers. Without that setting,
 //! only *breaks* are refused: the blocking warnings about a file that parses today, or a format that is in use.
 //!
-//! A new value is compared with the *last good* value, which ignores temporary and failed changes. `Baseline` finds it,
-//! and a key has a *stack* there only while it has a temporary change or one in a rollout. `Gate` tells which values
-//! are secret. An `Effect` has each key's origin before and after the change, in the namespace and its descendants.
+//! A new value is compared with the last good value. `Baseline` finds it, and a key has a stack there only while it has
+//! a temporary change or one in a rollout. `Gate` tells which values are secret.
 
 mod advisory;
 mod breaks;
@@ -39,6 +38,7 @@ use confman_core::namespace::{WarningMode, effective_workflow};
 use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
 use confman_core::request_names::{ById, RequestNames};
 use confman_core::snapshot::{Snapshot, lineage};
+use confman_core::text::ToSmolStr as _;
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
 use confman_core::warning::Warning;
@@ -412,15 +412,18 @@ fn type_change_warning(
     is_hidden: bool,
 ) -> Option<Warning> {
     let name = |ComparedValue { value, .. }: ComparedValue<'_>| match value.canonical_bytes().first() {
-        _ if is_hidden || value.value_type() != ValueType::Json => value.value_type().to_string(),
-        Some(b'[') => "array".to_owned(),
-        Some(_) | None => "object".to_owned(),
+        _ if is_hidden || value.value_type() != ValueType::Json => value.value_type().to_smolstr(),
+        Some(b'[') => "array".into(),
+        Some(_) | None => "object".into(),
     };
+    let (was, becomes) = (name(old), name(new));
+    if was == becomes {
+        return None;
+    }
     let inherited = |side: ComparedValue<'_>| side.origin.map(|origin| format!(" (inherited from {origin})"));
     let [old_origin, new_origin] = [old, new].map(|side| inherited(side).unwrap_or_default());
-    let (was, becomes) = (name(old), name(new));
     let message = format!("the type changes from {was}{old_origin} to {becomes}{new_origin}");
-    (was != becomes).then(|| Warning::new(Warning::TYPE_CHANGED, key, message))
+    Some(Warning::new(Warning::TYPE_CHANGED, key, message))
 }
 
 /// Truncates the list to `Warning::MAX_LISTED`, with a last entry that counts the rest.

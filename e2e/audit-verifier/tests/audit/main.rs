@@ -4,6 +4,7 @@ mod admin_recovery;
 mod comments;
 mod erasures;
 mod pull_requests;
+mod recursive_deletion;
 mod temporary;
 mod undo;
 mod unknown;
@@ -13,7 +14,7 @@ mod workflows;
 use confman_api::audit::{AuditBegin, AuditEnd, AuditLine};
 use confman_audit_verifier::{Anchor, Report, verify};
 use confman_core::access::Role;
-use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
+use confman_core::audit::{AuditAction, AuditEvent, AuditKind, VerifiedChain};
 use confman_core::digest::Digest;
 use confman_core::ids::NamespacePath;
 use confman_testing::acts::any_history;
@@ -99,6 +100,23 @@ fn assert_valid(report: &Report) {
     assert_eq!(report.objections, [], "nothing is wrong");
     assert_eq!(report.only_hashed, 0, "every event is understood");
     assert!(report.has_end);
+}
+
+/// Checks the counts of requests, and that the export is valid, also with only the events of the namespace `shown`.
+#[track_caller]
+fn assert_counts(world: &World, shown: &str, reviewed: u64, unreviewed: u64) {
+    let report = verify_lines(&export(world, |_| true), None);
+    assert_valid(&report);
+    assert_eq!((report.judged, report.unreviewed_requests), (reviewed, unreviewed));
+
+    let mut chain = VerifiedChain::default();
+    for event in world.state.audit() {
+        chain.push(event).expect("an intact chain");
+    }
+    assert_eq!(chain.unreviewed_requests(), unreviewed);
+
+    let partial = export(world, |event| event.resource.namespace == path(shown));
+    assert_valid(&verify_lines(&partial, None));
 }
 
 fn assert_detected(altered: &TamperedExport) {

@@ -5,17 +5,16 @@ mod history;
 use std::io::Write as _;
 use std::process::Stdio;
 
-use confman_core::audit::VerifiedChain;
 use confman_core::proposal::{Command, ResetTime};
 use confman_core::publish_request::{Decision, PublishingOptions};
-use confman_testing::builders::{caller, path, seconds, workflow};
+use confman_testing::builders::{caller, seconds, workflow};
 use confman_testing::world::World;
 use serde_json::Value;
 
 use self::history::Step::{Activate, EnableReview, Govern, Review, Submit, Wait};
 use self::history::{History, OWNER, Step, expiring, standby};
 pub(crate) use self::history::{any_history, play};
-use crate::{APPROVED, PUBLISHED, assert_valid, export, forge, other_digest, verify_lines};
+use crate::{APPROVED, PUBLISHED, assert_counts, assert_valid, export, forge, other_digest, verify_lines};
 
 const UNREVIEWED: &str = "config.unreviewed";
 
@@ -24,20 +23,6 @@ fn with_owner(steps: &[Step]) -> World {
         has_owner: true,
         steps: steps.to_vec(),
     })
-}
-
-#[track_caller]
-fn assert_counts(world: &World, reviewed: u64, unreviewed: u64) {
-    let report = verify_lines(&export(world, |_| true), None);
-    assert_valid(&report);
-    assert_eq!((report.judged, report.unreviewed_requests), (reviewed, unreviewed));
-    let mut chain = VerifiedChain::default();
-    for event in world.state.audit() {
-        chain.push(event).expect("an intact chain");
-    }
-    assert_eq!(chain.unreviewed_requests(), unreviewed);
-    let partial = export(world, |event| event.resource.namespace == path("/payments"));
-    assert_valid(&verify_lines(&partial, None));
 }
 
 #[track_caller]
@@ -64,7 +49,7 @@ fn without_owner() -> impl FnMut(&mut Value) -> bool {
 #[test]
 fn content_change_set_and_expiry_are_checked() {
     let world = with_owner(&[Submit(OWNER, expiring()), Wait(0), Wait(60)]);
-    assert_counts(&world, 0, 1);
+    assert_counts(&world, "/payments", 0, 1);
     let (other, early) = (other_digest(), seconds(59).to_string());
     assert_objection(
         &world,
@@ -79,7 +64,7 @@ fn content_change_set_and_expiry_are_checked() {
 #[test]
 fn standby_change_is_available_at_once_to_people() {
     let world = with_owner(&[Submit("bob", standby()), Activate(OWNER, 0), Wait(60)]);
-    assert_counts(&world, 0, 1);
+    assert_counts(&world, "/payments", 0, 1);
     assert_objection(&world, "by a machine", without_owner());
 }
 
@@ -91,7 +76,7 @@ fn request_that_returned_to_review_needs_another_person() {
         Wait(0),
         Review(OWNER, 0, Decision::Approve),
     ]);
-    assert_counts(&world, 1, 0);
+    assert_counts(&world, "/payments", 1, 0);
     assert_objection(&world, "needed approvals", edit(PUBLISHED, "/action", UNREVIEWED));
     assert_objection(
         &world,
@@ -109,7 +94,7 @@ fn owner_governs_and_is_a_person_only_until_review_is_on() {
         Submit("ada", PublishingOptions::default()),
         Review("bob", 0, Decision::Approve),
     ]);
-    assert_counts(&world, 1, 1);
+    assert_counts(&world, "/payments", 1, 1);
     assert_objection(&world, "while review is on", without_owner());
     assert_objection(
         &world,
@@ -140,7 +125,7 @@ fn with_time_reset_by_owner() -> World {
 #[test]
 fn owner_alone_resets_the_time() {
     let world = with_time_reset_by_owner();
-    assert_counts(&world, 0, 1);
+    assert_counts(&world, "/payments", 0, 1);
     assert_objection(&world, "is earlier than", without_owner());
 }
 

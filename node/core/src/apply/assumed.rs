@@ -69,7 +69,7 @@ fn trusted_caller<V: StateView>(context: &Context<'_, V>, user: &StampedUser, ke
     Ok(caller)
 }
 
-fn publish_unreviewed<V: StateView>(
+pub(super) fn publish_unreviewed<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
     verdict: Option<&Verdict>,

@@ -74,7 +74,7 @@ impl<V: StateView> Context<'_, V> {
         Ok(Caller {
             login: actor.principal.clone(),
             actor: identity.resolve_actor(actor),
-            channel: Channel::Http,
+            channel: self.channel,
             stamp_key_id: None,
         })
     }

@@ -66,6 +66,7 @@ pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command
         Command::RevokeApiKey(command) => access::revoke_api_key::apply(context, command),
         Command::RecordDelivery(command) => namespace::record_delivery::apply(context, command),
         Command::RecordManagedKeys(command) => namespace::record_managed_keys::apply(context, command),
+        Command::RecordManualChange(command) => namespace::record_manual_change::apply(context, command),
         Command::NoteRotation(command) => entry::mark_rotation_due::apply(context, command),
         Command::RecoverCluster(command) => cluster::recover_cluster::apply(context, command),
         Command::CompareReplicas(_) => cluster::compare_replicas::apply(context),

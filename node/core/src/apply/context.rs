@@ -13,13 +13,14 @@ use crate::digest::Digest;
 use crate::entry::{ConfigEntry, Draft, Version, VersionHead};
 use crate::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::log_time::seconds_ahead;
-use crate::namespace::{ConfigNamespace, is_authorized, iter_lineage};
+use crate::namespace::{Channel, ConfigNamespace, RoleClock, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal};
 use crate::proposal::Proposal;
 use crate::publish_request::PublishRequest;
 use crate::stamp::{Signed, StampedUser, Statement};
 use crate::state::StateView;
+use crate::text::SmolStr;
 use crate::unsettled::{History, HistoryCache};
 
 /// Maximum length of a Kubernetes object name, which is an RFC 1123 subdomain.
@@ -53,10 +54,12 @@ pub(crate) struct Context<'a, V: StateView> {
     pub(crate) time: Timestamp,
     /// The proposal's time if the log's is far ahead of it, and otherwise `time`.
     pub(crate) clock: Timestamp,
-    pub(crate) trace_id: Option<String>,
+    pub(crate) trace_id: Option<SmolStr>,
     /// The end of the audit chain before this entry.
     pub(crate) audit_head: AuditHead,
     pub(crate) is_dry_run: bool,
+    /// The channel of a caller without a stamp. Only a dry run has another than HTTP.
+    pub(crate) channel: Channel,
     /// The cluster record, or `None` before bootstrap.
     cluster: Option<Arc<ClusterRecord>>,
     history: Cell<Option<HistoryCache>>,
@@ -91,6 +94,7 @@ impl<'a, V: StateView> Context<'a, V> {
             trace_id: None,
             audit_head,
             is_dry_run: false,
+            channel: Channel::Http,
             history: Cell::new(None),
             cluster,
         })
@@ -133,8 +137,10 @@ impl<'a, V: StateView> Context<'a, V> {
         found.map_err(ApplyError::Storage)
     }
 
+    /// The namespace at `path`, whose temporary roles count until the time of this entry reaches their end.
     pub(crate) fn namespace(&self, path: &NamespacePath) -> ApplyResult<Option<Arc<ConfigNamespace>>, V> {
-        self.view.namespace(path).map_err(ApplyError::Storage)
+        let found = self.view.namespace(path).map_err(ApplyError::Storage)?;
+        Ok(found.map(|namespace| namespace.judged_by(RoleClock::Log(self.time))))
     }
 
     /// The namespace at `path`, if it exists, and every existing ancestor, nearest first. The last one is `/`.

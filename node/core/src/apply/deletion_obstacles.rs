@@ -97,7 +97,7 @@ fn describe_schemas<V: StateView>(context: &Context<'_, V>, path: &NamespacePath
         } else if owner.claim.is_some() {
             "remove spec.schema from its ConfigNamespace".to_owned()
         } else {
-            format!("remove it in the console, or PUT {{\"schema\": null}} to /api/v1/namespaces{path}:schema")
+            "remove it in the console, under Settings, or set governance.schema to null".to_owned()
         };
         obstacles.push(format!("the schema of {}, if it requires keys: {advice}", owner.path));
     }

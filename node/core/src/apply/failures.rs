@@ -2,9 +2,7 @@
 //!
 //! A rollout's ledger lists a failed change only for a while, so the key itself remembers the failure. Otherwise a
 //! later revert could send the same value again unnoticed. For example, version 4 crashes the canary, and the fix in
-//! version 5 is delivered: the entry keeps the failure of version 4, and notes that version 5 replaced it. A version is
-//! *delivered* once its rollout has accepted it. The *owner* is the namespace in whose rollout it failed, which need
-//! not be the one that stores the key.
+//! version 5 is delivered: the entry keeps the failure of version 4, and notes that version 5 replaced it.
 
 use std::collections::BTreeMap;
 
@@ -43,7 +41,7 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
             return Ok(());
         }
         let namespace = &change.namespace;
-        for (key, base) in change.bases.iter() {
+        for (key, base) in &change.bases {
             let Some((version, mut entry)) = self
                 .history
                 .written_version(change, key)?
@@ -141,7 +139,7 @@ pub(super) fn record_if_untested<V: StateView>(
         return Ok(());
     }
     let change = WithheldChange {
-        bases: undone.versions.clone().into(),
+        bases: undone.versions.clone(),
         ..undone.clone()
     };
     let mut records = FailureRecords::new(context);

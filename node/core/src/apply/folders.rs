@@ -1,10 +1,7 @@
 //! Keeps every Consul path with one [owner](crate::folder_owner): a new namespace takes no keys from their readers, and
 //! an ancestor writes no key into a folder that is not its own.
 //!
-//! The Consul-compatible API reads `a/http/rule` either as the nested key `http/rule` of `/a`, or as the key `rule` of
-//! the namespace `/a/http`. Here `/a` is the *holder* of the key, and `http/` is a *folder*. If `/a/http` is created
-//! while `/a` has keys in that folder, `/a` keeps answering for it. Deleting the last of those keys is the *handover*,
-//! after which `/a/http` answers. A *provider* is a namespace that stores keys, and its *heirs* inherit them.
+//! A *provider* is a namespace that stores keys, and its *heirs* inherit them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

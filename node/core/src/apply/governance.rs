@@ -15,4 +15,5 @@ pub(super) mod request;
 pub(super) mod revocation;
 pub(super) mod rules;
 pub(super) mod stamp_key;
+pub(super) mod subtree;
 pub(super) mod update;

@@ -1,7 +1,6 @@
-//! Checks the [handover of a folder](crate::folder_owner) against unsettled changes: those that are temporary, or that
-//! a rollout has not finished with.
+//! Checks the [handover of a folder](crate::folder_owner) against unsettled changes.
 //!
-//! Suppose that `/a`, the *holder*, has the nested key `http/rule`, and that the namespace `/a/http` was created later.
+//! Suppose that `/a`, the holder, has the nested key `http/rule`, and that the namespace `/a/http` was created later.
 //! Deleting the holder's last key in `http/` hands that folder over: Consul's readers then get the keys of `/a/http`.
 //! No rollout tracks which of the two answers. So neither side may have an unsettled change of these keys, and under a
 //! rollout both must have the same keys and values.
@@ -15,7 +14,7 @@ use super::unsettled::search;
 use crate::entry::Version;
 use crate::folder_owner::{Folder, find_overlaps};
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{inheritance_chain, iter_lineage};
+use crate::namespace::{iter_lineage, role_chain};
 use crate::setting_name::to_shown;
 use crate::state::StateView;
 use crate::stored_text;
@@ -48,8 +47,8 @@ pub(super) fn check_handover<V: StateView>(
     }
 
     let lineage = context.lineage(child)?;
-    // Roles in `holder` do not reach a child that does not inherit, so its keys and changes go unnamed.
-    let is_readable = inheritance_chain(iter_lineage(&lineage)).any(|layer| layer.path == *holder);
+    // Roles in `holder` do not reach a child that does not inherit them, so its keys and changes go unnamed.
+    let is_readable = role_chain(iter_lineage(&lineage)).any(|layer| layer.path == *holder);
     let copies = search(context, child, |history, _| history.keys_ever_written(child))?;
     match find_unsettled(context, child, &copies)? {
         Some(change) if is_readable => return Err(Refusal::unsettled(&change, unsettled).into()),

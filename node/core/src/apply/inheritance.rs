@@ -6,7 +6,7 @@ use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
 use crate::deploy::{Audience, BlockingChild};
 use crate::effect::{self, Edit, Effect, KeyEffect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants};
-use crate::namespace::{Channel, approver_rules, is_authorized, iter_lineage};
+use crate::namespace::{Channel, RoleClock, approver_rules, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::review_rules::ApproverRule;
@@ -44,6 +44,7 @@ pub(crate) fn compute_effect<V: StateView>(
         let detail = stored_text::too_many_descendants(MAX_DESCENDANTS, effect.own_view().path());
         Err(Refusal::invalid_field("namespace", detail))?;
     }
+    effect.judge_roles_by(RoleClock::Log(context.time));
     if let Some(views) = verdict.and_then(|verdict| verdict.views.as_ref()) {
         effect.add_override_impact(&views.reach);
     }

@@ -8,12 +8,13 @@ use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::effect::Effect;
 use crate::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
-use crate::namespace::{inheritance_chain, iter_lineage};
+use crate::namespace::{inheritance_chain, iter_lineage, role_chain};
 use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, PullRequestRecord, RequestedChange};
 use crate::state::{Change, StateView};
 use crate::stored_text::{StoredText, marks};
+use crate::text::SmolStr;
 use crate::webhook::{
     Delivery, TargetHealth, TargetName, WebhookEvent, WebhookTarget, deliveries_for, deliveries_for_outcome,
 };
@@ -21,20 +22,22 @@ use crate::webhook::{
 use super::StateUpdate;
 use super::caller::Caller;
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
+use super::inherited_events;
 
-/// Maximum events that one log entry adds to the audit views of descendants. If a change set would exceed this, each view
-/// lists the events of only its first keys.
-const MAX_INHERITED_EVENTS: usize = 50_000;
+/// Enough rows for an approval that publishes one key.
+const USUAL_CHANGES: usize = 8;
 
 /// Accumulates the changes of one log entry until `finish` turns them into a `StateUpdate`.
 pub(crate) struct Journal {
     position: LogPosition,
     time: Timestamp,
-    trace_id: Option<String>,
+    trace_id: Option<SmolStr>,
     audit_head: AuditHead,
     next_seq: u32,
     /// Whether the cluster version has [`Feature::InheritedRuns`].
     lists_runs: bool,
+    /// Whether it has [`Feature::InheritedAtSource`].
+    lists_at_source: bool,
     changes: Vec<Change>,
     /// Health records of the notified webhook targets. Written once at the end, since an entry may notify a target
     /// several times.
@@ -172,7 +175,8 @@ impl Journal {
             audit_head: context.audit_head.clone(),
             next_seq: 0,
             lists_runs: context.has(Feature::InheritedRuns),
-            changes: Vec::new(),
+            lists_at_source: context.has(Feature::InheritedAtSource),
+            changes: Vec::with_capacity(USUAL_CHANGES),
             target_health: BTreeMap::new(),
         }
     }
@@ -243,6 +247,9 @@ impl Journal {
         lineage: &Lineage,
         event: WebhookEvent,
     ) -> ApplyResult<(), V> {
+        if webhook_targets(lineage).all(|(_, targets)| targets.is_empty()) {
+            return Ok(());
+        }
         let event_id = AuditEvent::format_id(self.position.index, self.next_seq.saturating_sub(1));
         let deliveries = deliveries_for(webhook_targets(lineage), event, &event_id, self.time);
         self.enqueue(context, deliveries)
@@ -287,45 +294,13 @@ impl Journal {
         let Some(effect) = effect.filter(|effect| !effect.descendants().is_empty()) else {
             return;
         };
-        let mut events = BTreeMap::new();
-        for change in &self.changes {
-            if let Change::AppendAudit(event) = change
-                && event.change.is_some()
-            {
-                events.insert(event.resource.key.as_ref(), event.seq);
-            }
-        }
-        let affected: Vec<_> = effect.affected_descendants().collect();
-        let max_per_view = (MAX_INHERITED_EVENTS / affected.len().max(1)).max(1);
-        let mut rows = Vec::new();
-        for view in affected {
-            let key_events = view
-                .published_changes()
-                .filter_map(|change| events.get(&Some(change.key())));
-            let mut listed: Vec<u32> = key_events.copied().take(max_per_view).collect();
-            if effect.is_governance() && listed.is_empty() {
-                // No event matched by key: a change of `inherit` has one event for all keys, and a change of `final`
-                // may affect only another spelling of its key. List the governance event itself.
-                listed.extend(events.values().next());
-            }
-            let runs = listed.chunk_by(|seq, next| self.lists_runs && seq + 1 == *next);
-            rows.extend(runs.filter_map(|run| self.list_inherited(view.path(), run)));
-        }
-        self.changes.extend(rows);
-    }
-
-    /// Returns the row that lists a `run` of consecutive events in the audit view of `namespace`.
-    fn list_inherited(&self, namespace: &NamespacePath, run: &[u32]) -> Option<Change> {
-        let (namespace, index) = (namespace.clone(), self.position.index);
-        match *run {
-            [] => None,
-            [seq] => Some(Change::ListInheritedEvent { namespace, index, seq }),
-            [first, .., last] => Some(Change::ListInheritedRun {
-                namespace,
-                index,
-                first,
-                last,
-            }),
+        let index = self.position.index;
+        if self.lists_at_source {
+            let row = inherited_events::record_effect(effect, index, &self.changes);
+            self.changes.extend(row);
+        } else {
+            let rows = inherited_events::list_in_each_view(effect, index, &self.changes, self.lists_runs);
+            self.changes.extend(rows);
         }
     }
 
@@ -337,8 +312,14 @@ impl Journal {
     }
 }
 
+/// An ancestor's webhooks go only as far as its roles. Those of `/` pass `inheritRoles: false`, as root admins do.
 fn webhook_targets(lineage: &Lineage) -> impl Iterator<Item = (&NamespacePath, &[WebhookTarget])> {
-    inheritance_chain(iter_lineage(lineage)).map(|namespace| (&namespace.path, namespace.settings.webhooks.as_slice()))
+    let with_roles = role_chain(iter_lineage(lineage)).count();
+    let beyond = inheritance_chain(iter_lineage(lineage)).skip(with_roles);
+    let root = beyond.filter(|namespace| namespace.path.is_root());
+    role_chain(iter_lineage(lineage))
+        .chain(root)
+        .map(|namespace| (&namespace.path, namespace.settings.webhooks.as_slice()))
 }
 
 /// Spells the name of a principal or a stage for a sentence that a person's text may follow.

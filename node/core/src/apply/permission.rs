@@ -43,7 +43,7 @@ fn check_permission<V: StateView>(context: &Context<'_, V>, command: &Command) -
             let namespace = &review.request.namespace;
             authorize(&review.reviewer.actor, Action::Publish, &review.lineage, namespace)?;
             review.check_publisher()?;
-            review.check_not_held(context)?;
+            review.check_not_delayed(context)?;
             let effect = effect_of_request(context, &review.request, &review.lineage, None)?;
             Ok(check_not_frozen(
                 context,

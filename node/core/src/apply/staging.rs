@@ -2,10 +2,9 @@
 //!
 //! It looks at the rows that the command writes, so no way of publishing can avoid it.
 //!
-//! A *ledger* (`Rollout`) is a namespace's list of the published changes that its rollout has not finished with, and
-//! that namespace is its *owner*. An *ending* is an undo or an expiry. For example, a publish in `/shop` is queued in
-//! the ledger of `/shop`, and in that of `/shop/eu` if that inherits the key and has a rollout of its own. Undoing the
-//! publish removes it from both.
+//! Each namespace with a rollout has a [ledger](crate::rollout::Rollout). An *ending* is an undo or an expiry. For
+//! example, a publish in `/shop` is queued in the ledger of `/shop`, and in that of `/shop/eu` if that inherits the key
+//! and has a rollout of its own. Undoing the publish removes it from both.
 
 mod ending;
 mod legacy;
@@ -20,7 +19,7 @@ use self::ending::Ending;
 pub(super) use self::legacy::upgrade_ledgers;
 use self::publish::Publish;
 pub(super) use self::rows::put_rollout;
-use self::rows::{retain_held_versions, written_namespace};
+use self::rows::{retain_earlier_versions, written_namespace};
 pub(super) use self::settings::with_scope;
 use super::context::{ApplyError, ApplyResult, Context};
 use super::failures::record_if_untested;
@@ -52,6 +51,10 @@ pub(super) fn stage_changes<V: StateView>(
         }
     }
 
+    // A recursive deletion leaves no reader from whom its changes could be withheld.
+    if rows.iter().any(|row| matches!(row, Change::DeleteNamespace(_))) {
+        return Ok(());
+    }
     // These commands have updated the ledgers themselves, and write a key's entry only to record a failure.
     // `WithdrawDeploy` writes no version if it fails the deploy instead of undoing it.
     let fails_deploy =
@@ -143,6 +146,6 @@ fn retain_unsettled_versions<V: StateView>(
             oldest.entry(key.clone()).or_insert(*number);
         }
     }
-    retain_held_versions(rows, &oldest);
+    retain_earlier_versions(rows, &oldest);
     Ok(())
 }

@@ -1,10 +1,9 @@
 //! Refuses the commands that cannot be combined with an unsettled change. Each refusal names that change, and the command
 //! that settles it. Before cluster version 5, nothing here refuses.
 //!
-//! A change is *unsettled* while it is temporary, or a rollout has not finished with it. Readers may then get the value
-//! *beneath* it, which is the one that it replaced. For example, `/shop/eu` may not delete its override of a key while
-//! the value in `/shop` is temporary: its reviewers would see one value, and its pods would soon get another. An
-//! *activation* is the temporary change that the use of a standby change publishes.
+//! Readers may get the value beneath an [unsettled](crate::unsettled::Unsettled) change. For example, `/shop/eu` may
+//! not delete its override of a key while the value in `/shop` is temporary: its reviewers would see one value, and its
+//! pods would soon get another.
 
 use std::sync::Arc;
 
@@ -138,6 +137,18 @@ fn find_temporary_override<V: StateView>(
     Ok(None)
 }
 
+/// Rejects taking `path` from the rollouts of its `ancestors` while one withholds a change that was made at or below it.
+pub(super) fn check_subtree_leaves_no_rollout(path: &NamespacePath, ancestors: &Lineage) -> Result<(), Refusal> {
+    let above = Withheld::by(ancestors.iter().rev());
+    let can_be_served = |change: &WithheldChange| change.keys().next().is_some() || !change.hidden_by.is_empty();
+    let is_own = |change: &WithheldChange| change.namespace == *path || change.namespace.is_below(path);
+    let mut changes = above.changes().iter();
+    match changes.find(|unsettled| is_own(&unsettled.change) && can_be_served(&unsettled.change)) {
+        Some(own) => Err(Refusal::unsettled(own, stored_text::would_leave_rollout(path))),
+        None => Ok(()),
+    }
+}
+
 /// Without inheritance, the ancestors' rollouts no longer withhold anything from `path`, and its readers lose the keys
 /// that the ancestors have deleted only for now.
 fn refuse_leaving_ancestors<V: StateView>(
@@ -146,15 +157,8 @@ fn refuse_leaving_ancestors<V: StateView>(
     path: &NamespacePath,
     ancestors: &Lineage,
 ) -> Result<Option<Refusal>, V::Error> {
-    let above = Withheld::by(ancestors.iter().rev());
-    let can_be_served = |change: &WithheldChange| change.keys().next().is_some() || !change.hidden_by.is_empty();
-    let is_own = |change: &WithheldChange| change.namespace == *path || change.namespace.is_below(path);
-    if let Some(own) = above
-        .changes()
-        .iter()
-        .find(|unsettled| is_own(&unsettled.change) && can_be_served(&unsettled.change))
-    {
-        return Ok(Some(Refusal::unsettled(own, stored_text::would_leave_rollout(path))));
+    if let Err(refusal) = check_subtree_leaves_no_rollout(path, ancestors) {
+        return Ok(Some(refusal));
     }
     for ancestor in inheritance_chain(iter_lineage(ancestors)) {
         for key in history.keys_ever_written(&ancestor.path)? {
@@ -327,6 +331,22 @@ pub(super) fn find_returning_key<V: StateView>(
             }
         }
         Ok(None)
+    })
+}
+
+/// Like [`find_returning_key`], for all such keys.
+pub(super) fn list_returning_keys<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &NamespacePath,
+) -> ApplyResult<Vec<ConfigKey>, V> {
+    search(context, namespace, |history, withheld| {
+        let mut returning = Vec::new();
+        for key in context.view.described_keys(namespace)? {
+            if history.unsettled_deletion(namespace, &key, withheld)?.is_some() {
+                returning.push(key);
+            }
+        }
+        Ok(returning)
     })
 }
 

@@ -11,6 +11,7 @@ pub(super) mod overtaken;
 pub(super) mod publication;
 pub(super) mod publish;
 pub(super) mod publishing;
+mod recursive_deletion;
 pub(super) mod reopening;
 pub(super) mod restoration;
 pub(super) mod review;

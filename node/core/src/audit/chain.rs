@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use super::opaque::OpaqueEvent;
 use super::{AuditEvent, AuditHead, AuditStub};
 use crate::digest::Digest;
-use crate::ids::{LogPosition, Timestamp};
+use crate::ids::{LogPosition, RequestId, Timestamp};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChainError {
@@ -69,6 +69,8 @@ pub struct VerifiedChain {
     erased: u64,
     opaque: u64,
     unreviewed_requests: u64,
+    /// The last of them. A recursive deletion has an event for each key and namespace, and counts once.
+    last_unreviewed: Option<RequestId>,
     /// By the position of its attestation, each erased event's ID with its stored and its computed hash.
     unattested: BTreeMap<(u64, u32), (String, Digest, Digest)>,
 }
@@ -102,7 +104,10 @@ impl VerifiedChain {
             self.await_attestation(event.erased_in(), (event.id.clone(), event.hash, computed))?;
         }
         self.attest(event)?;
-        self.unreviewed_requests += u64::from(event.is_of_unreviewed_request() && event.publishes_request());
+        if let Some(workflow) = event.workflow.as_ref().filter(|_| event.publishes_unreviewed_request()) {
+            let previous = self.last_unreviewed.replace(workflow.request_id.clone());
+            self.unreviewed_requests += u64::from(previous != self.last_unreviewed);
+        }
         if let Some(last) = self.last.as_mut().filter(|_| event.is_time_reset()) {
             last.time = event.time;
         }

@@ -5,9 +5,8 @@
 //! here, so changing either for an existing sentence needs a new cluster version.
 //!
 //! Released verifiers know a fixed list of actions, so several kinds of event share one action and differ in their
-//! comment. The nodes write a comment as their *own words*, then a colon and a space, then free text. For example,
-//! `to version 3: bad limit` on a rollback gives `to_version` 3 and the `text` "bad limit". An *attestation* is the
-//! event that records the old and new hash of an event whose comment was erased.
+//! comment. The nodes write a comment as their *own words*, then a colon and a space, then free text. For example, a
+//! rollback's comment `to version 3: bad limit` gives `to_version` 3 and the `text` "bad limit".
 
 use serde::{Deserialize, Serialize};
 
@@ -16,8 +15,8 @@ use super::sentence::StoredSentence;
 use super::{AuditAction, AuditEvent, AuditWorkflow};
 use crate::stored_text;
 use crate::stored_text::marks::{
-    DISMISSAL, ENDED_EARLY, ERASURE_FINISHED, ERASURE_SUMMARY, EXTENDED, MACHINE_APPROVAL, MACHINES_PASSED, QUOTE,
-    REPLACEMENTS, REVIEW_IS_OFF, REVIEW_IS_ON, SEPARATOR, is_system, own_words, unescape_name,
+    CONFIG_MAP, DISMISSAL, ENDED_EARLY, ERASURE_FINISHED, ERASURE_SUMMARY, EXTENDED, FIELD_MANAGER, MACHINE_APPROVAL,
+    MACHINES_PASSED, QUOTE, REPLACEMENTS, REVIEW_IS_OFF, REVIEW_IS_ON, SEPARATOR, is_system, own_words, unescape_name,
 };
 
 use crate::ids::{RequestId, Timestamp};
@@ -79,6 +78,15 @@ pub struct AuditDetail {
     /// The number of copies that a finished erasure or re-encryption had to leave.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remaining_copies: Option<u64>,
+    /// For a pause or hand edit, the `ConfigMap` as `NAMESPACE/NAME`. The edited keys are in `note`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub config_map: Option<String>,
+    /// For a pause or hand edit, the tool that made it, such as `kubectl-edit`, if `managedFields` told.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub field_manager: Option<String>,
+    /// With `exceptions=true`: why the event is listed, such as `direct-write`. Later releases add reasons.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exception: Option<String>,
     /// The name of the request's `PublishRequest` object. Only a node adds it, since no hashed member has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request_name: Option<String>,
@@ -197,10 +205,14 @@ impl AuditEvent {
         let Some(description) = comment.strip_prefix("rollout: ") else {
             return self.detail().target.map(|_| comment.to_owned());
         };
-        Some(match description.strip_prefix("holding back ") {
-            Some(rest) => format!("withheld {rest}"),
-            None => description.to_owned(),
-        })
+        // The stored words cannot change, and are not the manual's.
+        let reworded = [
+            ("holding back ", "withheld"),
+            ("delivered ", "every reader can now get"),
+        ]
+        .into_iter()
+        .find_map(|(stored, shown)| Some(format!("{shown} {}", description.strip_prefix(stored)?)));
+        Some(reworded.unwrap_or_else(|| description.to_owned()))
     }
 }
 
@@ -259,7 +271,9 @@ fn direct_event(event: &AuditEvent) -> Option<AuditDetail> {
     let comment = event.comment.as_deref()?;
     let is_by_system = is_system(&event.actor.principal);
     Some(match event.action {
-        AuditAction::NamespaceUpdated if is_by_system => rollout_outcome(comment).or_else(|| rollout_move(comment))?,
+        AuditAction::NamespaceUpdated if is_by_system => rollout_outcome(comment)
+            .or_else(|| rollout_move(comment))
+            .or_else(|| manual_change(comment))?,
         AuditAction::NamespaceUpdated => rollout_decision(comment)?,
         AuditAction::ConfigRolledBack if is_by_system => AuditDetail::from_actor(AuditKind::ConfigWriteUndone, event),
         AuditAction::ConfigRolledBack => instant_rollback(comment)?,
@@ -395,6 +409,18 @@ fn rollout_decision(comment: &str) -> Option<AuditDetail> {
         AuditDetail::with_text(AuditKind::RolloutSkipRequested, rest)
     } else {
         AuditDetail::with_text(AuditKind::RolloutPromoted, rest)
+    })
+}
+
+/// Reads `ConfigMap NAME ACTION, seen at TIME, field manager NAME: KEYS`.
+fn manual_change(comment: &str) -> Option<AuditDetail> {
+    let (name, rest) = own_words(comment).strip_prefix(CONFIG_MAP)?.split_once(' ')?;
+    let (action, rest) = rest.split_once(',')?;
+    let kind = AuditKind::from(format!("configmap.{action}"));
+    Some(AuditDetail {
+        config_map: Some(name.to_owned()),
+        field_manager: rest.split_once(FIELD_MANAGER).map(|(_, name)| name.to_owned()),
+        ..AuditDetail::with_note(kind, after_own_words(comment))
     })
 }
 

@@ -146,6 +146,12 @@ pub enum AuditKind {
     ReencryptionStarted,
     #[strum(serialize = "reencryption.finished")]
     ReencryptionFinished,
+    #[strum(serialize = "configmap.paused")]
+    ConfigMapPaused,
+    #[strum(serialize = "configmap.unpaused")]
+    ConfigMapUnpaused,
+    #[strum(serialize = "configmap.edited")]
+    ConfigMapEdited,
     /// A kind that a later release has added.
     #[default]
     #[strum(serialize = "unknown")]

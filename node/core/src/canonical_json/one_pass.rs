@@ -3,25 +3,37 @@
 //!
 //! Types map to JSON exactly as in `serde_json`. Any error means that the caller must take the slow path.
 
+use std::cell::Cell;
 use std::fmt::{self, Write as _};
 
 use serde::{Serialize, ser};
 
-const INITIAL_BUFFER_BYTES: usize = 1_024;
-const INITIAL_DISPLAYED_BYTES: usize = 64;
-const INITIAL_MEMBER_CAPACITY: usize = 32;
+/// A thread keeps its buffers for the next value, unless their text has grown beyond this.
+const MAX_KEPT_BYTES: usize = 16 << 10;
 
-/// Returns the canonical JSON of `value`, or `None` if sorting members is not enough to produce it. That is the case
-/// for floats, raw JSON fragments, and member names that are escaped or not ASCII.
-pub(super) fn try_serialize(value: &impl Serialize) -> Option<String> {
-    let mut writer = Writer {
-        text: Vec::with_capacity(INITIAL_BUFFER_BYTES),
-        members: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
-        unsorted: Vec::with_capacity(INITIAL_BUFFER_BYTES),
-        displayed: String::with_capacity(INITIAL_DISPLAYED_BYTES),
-    };
+thread_local! {
+    /// Empty buffers. Only their capacity outlives a call, so no result depends on an earlier one.
+    static SPARE_WRITER: Cell<Writer> = Cell::default();
+}
+
+/// Lends `read` the canonical JSON of `value`. Returns `None` if sorting members is not enough to produce it. That is
+/// the case for floats, raw JSON fragments, and member names that are escaped or not ASCII.
+pub(super) fn try_read<T>(value: &impl Serialize, read: impl FnOnce(&[u8]) -> T) -> Option<T> {
+    let mut writer = SPARE_WRITER.take();
     value.serialize(&mut writer).ok()?;
-    String::from_utf8(writer.text).ok()
+    let result = read(&writer.text);
+    if writer.text.capacity() <= MAX_KEPT_BYTES {
+        writer.text.clear();
+        writer.unsorted.clear();
+        writer.displayed.clear();
+        SPARE_WRITER.set(writer);
+    }
+    Some(result)
+}
+
+/// Like [`try_read`], and returns a copy.
+pub(super) fn try_serialize(value: &impl Serialize) -> Option<String> {
+    String::from_utf8(try_read(value, <[u8]>::to_vec)?).ok()
 }
 
 /// The byte offsets of `"name":value,` in the output.
@@ -37,11 +49,12 @@ impl MemberSpan {
     }
 }
 
+#[derive(Default)]
 struct Writer {
     text: Vec<u8>,
     /// The members of all open objects.
     members: Vec<MemberSpan>,
-    /// Scratch space for the text of the object that is being sorted.
+    /// Scratch space for the text of the object that is being sorted, or of the map key that is being checked.
     unsorted: Vec<u8>,
     /// Scratch space for a value that serializes through `Display`.
     displayed: String,
@@ -365,12 +378,17 @@ impl ser::SerializeMap for Object<'_> {
         // The key is first written like a value, to see whether it is a string or an integer.
         let begin = self.writer.text.len();
         key.serialize(&mut *self.writer)?;
-        let written = self.writer.text.split_off(begin);
+        let mut written = std::mem::take(&mut self.writer.unsorted);
+        written.clear();
+        written.extend_from_slice(&self.writer.text[begin..]);
+        self.writer.text.truncate(begin);
         match written.as_slice() {
-            [b'"', name @ .., b'"'] => self.write_name(name),
-            [b'-' | b'0'..=b'9', ..] => self.write_name(&written),
-            _ => Err(fmt::Error),
+            [b'"', name @ .., b'"'] => self.write_name(name)?,
+            [b'-' | b'0'..=b'9', ..] => self.write_name(&written)?,
+            _ => return Err(fmt::Error),
         }
+        self.writer.unsorted = written;
+        Ok(())
     }
 
     fn serialize_value<T: ?Sized + Serialize>(&mut self, value: &T) -> fmt::Result {
@@ -490,6 +508,14 @@ mod tests {
         let written = try_serialize(&value);
         let expected = r#"{"a":{},"ab":{"x":"é\n","y":-1},"b":[{"a":null,"a b":true,"z":1}]}"#;
         assert_eq!(written.as_deref(), Some(expected));
+    }
+
+    #[test]
+    fn earlier_value_leaves_nothing_in_the_next() {
+        for earlier in [json!({"b": {"d": 1, "c": 2}, "a": 3}), json!({"a": {"b": 0.5}})] {
+            try_serialize(&earlier);
+            assert_canonical(&json!({"z": 1, "y": [2]}));
+        }
     }
 
     #[test]

@@ -3,8 +3,7 @@
 //!
 //! A deploy has no table of its own. It uses the table of stamp nonces, which maps a text to a request ID: the row
 //! `deploy-staged-42` says that log entry 42 published a deploy ahead of its canary, and the ID `write-42` encodes that
-//! index. An *applied* deploy had reached its pods before it was published. A *trial* is a staged deploy that was
-//! merged into a temporary value, and is withdrawn after the stages.
+//! index.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +11,7 @@ use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::rollout::{HeldState, WithheldChange, direct_write_id, direct_write_index};
+use crate::rollout::{ChangeState, WithheldChange, direct_write_id, direct_write_index};
 use crate::state::{Change, StateView};
 
 /// How far a deploy has come.
@@ -135,8 +134,8 @@ impl<'a> DeployRecord<'a> {
         }
         if let Some((_, entry)) = self.find_in_ledger(view)? {
             return Ok(match entry.state {
-                HeldState::Failed(cause) => DeployProgress::Failed { cause },
-                HeldState::Queued | HeldState::Running | HeldState::Paused => DeployProgress::RollingOut,
+                ChangeState::Failed(cause) => DeployProgress::Failed { cause },
+                ChangeState::Queued | ChangeState::Running | ChangeState::Paused => DeployProgress::RollingOut,
             });
         }
         for (key, base) in self.to_change(view)?.versions {

@@ -2,9 +2,8 @@
 //! changes.
 //!
 //! An approver rule, an item of `workflow.approvers`, names who must approve changes of the keys that match its
-//! patterns. A view is *protected* if it has `workflow.protectInherited`. A *spelling* is one of the names that Spring
-//! reads as the same setting. A pattern can also match *inside* an object or file; only the leader parses values, and
-//! it reports those patterns in `override_impact`.
+//! patterns. A pattern can also match *inside* an object or file; only the leader parses values, and it reports those
+//! patterns in `override_impact`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,7 +66,8 @@ impl Effect {
         keys: impl Iterator<Item = &'a ConfigKey>,
         cluster: &ClusterRecord,
     ) -> impl Iterator<Item = MatchedRule<'a>> {
-        let mut matcher = KeyMatcher::new(keys, cluster);
+        let has_rules = self.own.rules().next().is_some();
+        let mut matcher = KeyMatcher::new(keys.take_while(|_| has_rules), cluster);
         self.own.rules().filter(move |MatchedRule { rule, .. }| {
             let mut patterns = rule.keys.iter();
             patterns.any(|it| !matcher.matching(it).is_empty() || (!self.is_governance && self.matches_inside(it)))
@@ -83,8 +83,9 @@ impl Effect {
             .own
             .keys()
             .filter(|key| self.is_governance || key.changes_origin() || key.changes_value());
-        let mut matcher = KeyMatcher::new(edited.map(KeyEffect::key), cluster);
-        let rules = self.protected_views(cluster).flat_map(ViewEffect::rules);
+        let mut rules = self.protected_views(cluster).flat_map(ViewEffect::rules).peekable();
+        let has_rules = rules.peek().is_some();
+        let mut matcher = KeyMatcher::new(edited.map(KeyEffect::key).take_while(|_| has_rules), cluster);
         rules.filter(move |MatchedRule { view, rule, .. }| {
             // A merge or another spelling affects a view without changing the value of any key in it.
             let is_changed =

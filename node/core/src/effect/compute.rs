@@ -7,17 +7,16 @@
 //! reads 5, or 10 if the key is final in `/shop`.
 //!
 //! An override thus *shields* `/shop/eu` from an edit of `limit` in `/shop`. The shield has a *gap* if the override can
-//! still go away, because the change that created it is *unsettled*: it is temporary, or has not finished its rollout.
-//! The edit then counts as reaching `/shop/eu`, whose schema and approvers must accept it now.
+//! still go away, because the change that created it is [unsettled](crate::unsettled::Unsettled). The edit then counts
+//! as reaching `/shop/eu`, whose schema and approvers must accept it now.
 //!
-//! The value *beneath* an unsettled change is the one that it replaced, which applications may still have or get back.
 //! If `limit` is temporarily 20 with 10 beneath, a permanent 20 is a change, although `before` and `after` have equal
 //! values. `differs_beneath` records that.
 //!
 //! The parameter `view` is always the node's stored state, whereas a `ViewEffect` describes one effective view.
 //! `Effect::own` is that of the edited namespace, and its `base_keys` has a `KeyEffect` for each edited key, in key
 //! order. An `index` is a position in that list. Descendants share the list, and keep in `overrides` the entries that
-//! differ for them. A *lineage* is a namespace and its ancestors, nearest first.
+//! differ for them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,8 +26,9 @@ use super::{Edit, Effect, EffectiveValue, KeyEffect, Origin, ViewEffect, spring_
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage, schema_lineage};
+use crate::namespace::{ConfigNamespace, effective_workflow, inheritance_chain, iter_lineage, schema_lineage};
 use crate::state::StateView;
+use crate::unsettled::Unsettled;
 use crate::value::ConfigValue;
 use crate::verdict::OverrideImpact;
 
@@ -41,13 +41,35 @@ pub fn inheriting_descendants<V: StateView>(
     view: &V,
     path: &NamespacePath,
 ) -> Result<Vec<Arc<ConfigNamespace>>, V::Error> {
-    let mut descendants = view.namespaces_below(path)?;
-    let isolated = descendants.iter().filter(|it| !it.settings.governance.inherit);
-    let isolated: BTreeSet<NamespacePath> = isolated.map(|it| it.path.clone()).collect();
-    if !isolated.is_empty() {
-        descendants.retain(|it| !it.path.self_and_ancestor_strs().any(|above| isolated.contains(above)));
+    Ok(Descendants::of(view, path)?.inheriting)
+}
+
+/// The namespaces below a path.
+pub(crate) struct Descendants {
+    /// See [`inheriting_descendants`].
+    pub(crate) inheriting: Vec<Arc<ConfigNamespace>>,
+    /// The topmost ones with `inherit: false`. Their subtrees have all the others.
+    pub(crate) isolated: Vec<NamespacePath>,
+}
+
+impl Descendants {
+    pub(crate) fn of<V: StateView>(view: &V, path: &NamespacePath) -> Result<Self, V::Error> {
+        let mut inheriting = view.namespaces_below(path)?;
+        let mut isolated = BTreeSet::<NamespacePath>::new();
+        inheriting.retain(|it| {
+            if !isolated.is_empty() && it.path.self_and_ancestor_strs().any(|above| isolated.contains(above)) {
+                return false;
+            }
+            if !it.settings.governance.inherit {
+                isolated.insert(it.path.clone());
+            }
+            it.settings.governance.inherit
+        });
+        Ok(Self {
+            inheriting,
+            isolated: isolated.into_iter().collect(),
+        })
     }
-    Ok(descendants)
 }
 
 impl Effect {
@@ -160,36 +182,40 @@ impl Effect {
         becomes_final: &BTreeSet<usize>,
         mut shields: Option<&mut Shields<'_, V>>,
     ) -> Result<(), V::Error> {
-        let namespaces = inheriting_descendants(view, self.own.path())?;
+        let Descendants {
+            inheriting: namespaces,
+            isolated,
+        } = Descendants::of(view, self.own.path())?;
+        self.isolated = isolated;
         if namespaces.is_empty() {
             return Ok(());
         }
 
         let keys: Vec<&ConfigKey> = self.own.base_keys.iter().map(KeyEffect::key).collect();
-        // Maps the path of each finished descendant to its position in `self.descendants`.
-        let mut positions = BTreeMap::<&str, usize>::new();
-        for namespace in &namespaces {
+        let holders = view.key_holders_below(self.own.path(), &keys);
+        let mut parents = ParentFinder::default();
+        self.descendants.reserve_exact(namespaces.len());
+        for (position, namespace) in namespaces.iter().enumerate() {
             // The parent is the nearest ancestor among the descendants so far, or else the edited namespace.
-            let position = namespace
-                .path
-                .self_and_ancestor_strs()
-                .skip(1)
-                .find_map(|above| positions.get(above));
-            let parent = position.and_then(|it| self.descendants.get(*it)).unwrap_or(&self.own);
+            let parent = parents.visit(&namespace.path, position);
+            let parent = parent.and_then(|it| self.descendants.get(it)).unwrap_or(&self.own);
 
             let mut overrides = Arc::clone(&parent.overrides);
             // Each pair is a key whose override is ignored, and an unsettled change whose end could take it away.
             let mut unshielded = parent.unshielded.clone();
             if let Some(shields) = &mut shields {
-                // An override is *returning* if the descendant has deleted it by an unsettled change, so that it can
-                // come back. The loop below sees only live values, but a key that becomes final defeats this one too.
+                // An override that the descendant has deleted by an unsettled change can come back. The loop below sees
+                // only live values, but a key that becomes final defeats this one too.
                 let final_keys = becomes_final.iter().filter_map(|index| keys.get(*index).copied());
                 if shields.has_returning_override(&namespace.path, final_keys)? {
                     self.override_impact.overridden.insert(namespace.path.clone());
                 }
             }
 
-            for (index, own_value) in load_stored_values(view, &namespace.path, &keys)? {
+            let own_values = holders
+                .may_include(&namespace.path)
+                .then(|| load_stored_values(view, &namespace.path, &keys));
+            for (index, own_value) in own_values.transpose()?.unwrap_or_default() {
                 if becomes_final.contains(&index) {
                     self.override_impact.overridden.insert(namespace.path.clone());
                 }
@@ -222,21 +248,64 @@ impl Effect {
                 }
             }
 
-            // The descendant inherits, so it has all of its parent's schemas and sources of values, and adds itself.
-            let own_schema = Some(namespace).filter(|it| it.settings.governance.schema.is_some());
-            let child = ViewEffect {
-                schema_owners: own_schema.into_iter().chain(&parent.schema_owners).cloned().collect(),
-                namespace: Arc::clone(namespace),
-                lineage: std::iter::once(namespace).chain(&parent.lineage).cloned().collect(),
-                layer_count: parent.layer_count + 1,
-                base_keys: Arc::clone(&parent.base_keys),
-                overrides,
-                unshielded,
-            };
-            positions.insert(namespace.path.as_str(), self.descendants.len());
+            let child = parent.child(namespace, overrides, unshielded);
             self.descendants.push(child);
         }
         Ok(())
+    }
+}
+
+impl ViewEffect {
+    /// The view of a `namespace` that inherits from this one. It has all of these schemas and sources of values, and
+    /// adds itself. What it leaves as it is, it shares.
+    fn child(
+        &self,
+        namespace: &Arc<ConfigNamespace>,
+        overrides: Arc<BTreeMap<usize, KeyEffect>>,
+        unshielded: Vec<(ConfigKey, Arc<Unsettled>)>,
+    ) -> Self {
+        let itself = || std::iter::once(namespace);
+        let lineage: Vec<_> = itself().chain(&self.lineage).cloned().collect();
+        let schema_owners = if namespace.settings.governance.schema.is_some() {
+            itself().chain(self.schema_owners.iter()).cloned().collect()
+        } else {
+            Arc::clone(&self.schema_owners)
+        };
+        let workflow = if namespace.own_workflow().is_some() {
+            effective_workflow(iter_lineage(&lineage))
+        } else {
+            self.workflow
+        };
+        Self {
+            namespace: Arc::clone(namespace),
+            lineage,
+            layer_count: self.layer_count + 1,
+            schema_owners,
+            workflow,
+            base_keys: Arc::clone(&self.base_keys),
+            overrides,
+            unshielded,
+        }
+    }
+}
+
+/// Finds the nearest ancestor of each path in a sorted list.
+///
+/// It holds the paths with whose text the last one starts, and their positions. They need not be its ancestors: `/a-b`
+/// comes between `/a` and `/a/b`.
+#[derive(Default)]
+struct ParentFinder<'a>(Vec<(&'a NamespacePath, usize)>);
+
+impl<'a> ParentFinder<'a> {
+    /// Takes the list's next `path`, and returns the position of its nearest ancestor.
+    fn visit(&mut self, path: &'a NamespacePath, position: usize) -> Option<usize> {
+        let starts_path = |(earlier, _): &(&NamespacePath, usize)| path.as_str().starts_with(earlier.as_str());
+        let kept = self.0.iter().rposition(starts_path).map_or(0, |last| last + 1);
+        self.0.truncate(kept);
+        let parent = self.0.iter().rfind(|(earlier, _)| path.is_below(earlier));
+        let parent = parent.map(|(_, at)| *at);
+        self.0.push((path, position));
+        parent
     }
 }
 
@@ -269,11 +338,12 @@ fn compute_own_effect<V: StateView>(
     // A namespace that is being created has inherited nothing so far, so each inherited key is new to it.
     let inherits_before = namespace.settings.governance.inherit && !matches!(edit, Edit::Create);
     let inherits_after = edited.settings.governance.inherit;
-    // The *providers* are the ancestors that pass values down: all up to the nearest with `inherit: false`, inclusive.
-    let providers =
-        inheritance_chain(iter_lineage(ancestors)).filter(|_| inherits_values && (inherits_before || inherits_after));
-    let providers: Vec<&ConfigNamespace> = providers.collect();
-    let edits = key_edits(view, &providers, edit)?;
+    // The ancestors that pass values down are all those up to the nearest with `inherit: false`, inclusive.
+    let provider_count = inheritance_chain(iter_lineage(ancestors))
+        .filter(|_| inherits_values && (inherits_before || inherits_after))
+        .count();
+    let providers = ancestors.get(..provider_count).unwrap_or_default();
+    let edits = key_edits(view, providers, edit)?;
     let keys: Vec<&ConfigKey> = edits.keys().collect();
 
     // Resolve what the namespace inherits for each key, starting with the farthest ancestor.
@@ -285,8 +355,7 @@ fn compute_own_effect<V: StateView>(
         }
     }
 
-    let mut own_values: BTreeMap<usize, EffectiveValue> =
-        load_stored_values(view, &namespace.path, &keys)?.into_iter().collect();
+    let mut own_values = load_stored_values(view, &namespace.path, &keys)?;
     let (mut base_keys, mut inherited) = (Vec::new(), BTreeMap::new());
     let (mut final_keys, mut becomes_final) = (Vec::new(), BTreeSet::new());
     for (index, (key, key_edit)) in edits.into_iter().enumerate() {
@@ -320,10 +389,12 @@ fn compute_own_effect<V: StateView>(
     let owners: Vec<_> = schema_lineage(after.clone().map(Arc::as_ref))
         .map(|it| &it.path)
         .collect();
+    let lineage: Vec<_> = std::iter::once(namespace).chain(ancestors).cloned().collect();
     let effect = Effect {
         own: ViewEffect {
             namespace: Arc::clone(namespace),
-            lineage: std::iter::once(namespace).chain(ancestors).cloned().collect(),
+            workflow: effective_workflow(iter_lineage(&lineage)),
+            lineage,
             schema_owners: after.filter(|it| owners.contains(&&it.path)).cloned().collect(),
             // How many namespaces at the start of `lineage` supply values after the edit: this one and its providers.
             layer_count: 1 + if inherits_after { providers.len() } else { 0 },
@@ -332,6 +403,7 @@ fn compute_own_effect<V: StateView>(
             unshielded: Vec::new(),
         },
         descendants: Vec::new(),
+        isolated: Vec::new(),
         inherited,
         beneath: Vec::new(),
         final_keys,
@@ -416,7 +488,7 @@ impl KeyEdit {
 /// The keys that `edit` can change. For a change of inheritance, those are all keys of the `providers`.
 fn key_edits<V: StateView>(
     view: &V,
-    providers: &[&ConfigNamespace],
+    providers: &[Arc<ConfigNamespace>],
     edit: &Edit<'_>,
 ) -> Result<BTreeMap<ConfigKey, KeyEdit>, V::Error> {
     let mut edits = BTreeMap::new();
@@ -443,22 +515,21 @@ fn is_final<V: StateView>(view: &V, namespace: &NamespacePath, key: &ConfigKey) 
     Ok(view.described_entry(namespace, key)?.is_some_and(|it| it.meta.is_final))
 }
 
-/// Looks up the live values that `namespace` itself stores for the sorted `keys`, each with its index in `keys`.
+/// Looks up the live values that `namespace` itself stores for the sorted `keys`, by their index in `keys`.
 fn load_stored_values<V: StateView>(
     view: &V,
     namespace: &NamespacePath,
     keys: &[&ConfigKey],
-) -> Result<Vec<(usize, EffectiveValue)>, V::Error> {
+) -> Result<BTreeMap<usize, EffectiveValue>, V::Error> {
     // For many keys, it is cheaper to list the namespace and look up only those that it has. A listing that reaches
     // `limit` may be incomplete, so every key is looked up after all.
     let limit = keys.len().saturating_mul(LISTED_KEYS_PER_LOOKUP);
     let listed = (keys.len() > LISTED_KEYS_PER_LOOKUP).then(|| view.list_keys(namespace, limit));
-    let candidates: Vec<usize> = match listed.transpose()? {
-        Some(listed) if listed.len() < limit => listed.iter().filter_map(|key| keys.binary_search(&key).ok()).collect(),
-        Some(_) | None => (0..keys.len()).collect(),
-    };
-    let mut found = Vec::new();
-    for (index, key) in candidates.into_iter().filter_map(|it| Some((it, *keys.get(it)?))) {
+    let listed = listed.transpose()?.filter(|listed| listed.len() < limit);
+    let unlisted = 0..if listed.is_some() { 0 } else { keys.len() };
+    let candidates = listed.iter().flatten().filter_map(|key| keys.binary_search(&key).ok());
+    let mut found = BTreeMap::new();
+    for (index, key) in candidates.chain(unlisted).filter_map(|it| Some((it, *keys.get(it)?))) {
         let head = view.live_head(namespace, key)?;
         if let Some((version, digest)) = head.and_then(|head| Some((head.number, head.digest?))) {
             let origin = Arc::new(Origin {
@@ -467,8 +538,32 @@ fn load_stored_values<V: StateView>(
                 digest,
             });
             let is_final = is_final(view, namespace, key)?;
-            found.push((index, EffectiveValue { origin, is_final }));
+            found.insert(index, EffectiveValue { origin, is_final });
         }
     }
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parent_is_the_nearest_ancestor_in_every_subset_of_paths() {
+        let texts = [
+            "/a", "/a-b", "/a-b/c", "/a/b", "/a/b-c", "/a/b/c", "/a/c", "/ab", "/b/a",
+        ];
+        for subset in 0..1_usize << texts.len() {
+            let chosen = texts.iter().enumerate().filter(|(bit, _)| subset & (1 << bit) != 0);
+            let paths: Vec<_> = chosen
+                .map(|(_, text)| NamespacePath::parse(text).expect("a path"))
+                .collect();
+            assert!(paths.is_sorted());
+            let mut parents = ParentFinder::default();
+            for (position, path) in paths.iter().enumerate() {
+                let nearest = path.ancestors().find_map(|above| paths.binary_search(&above).ok());
+                assert_eq!(parents.visit(path, position), nearest, "{path} in {paths:?}");
+            }
+        }
+    }
 }

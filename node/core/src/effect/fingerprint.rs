@@ -3,9 +3,9 @@
 //! Apply never evaluates a schema. It computes the effect again and compares this digest, so a verdict counts only for the state
 //! that it was made for.
 //!
-//! The *verdict* is the leader's validation result. Its `ReadSet` says what the leader read besides the edited keys.
-//! The digest must cover all of that, or a stale verdict could pass. It should cover no more, or unrelated writes would
-//! force another validation. Each field has a one-letter tag, which only keeps different kinds of field apart.
+//! A verdict's `ReadSet` says what the leader read besides the edited keys. The digest must cover all of that, or a
+//! stale verdict could pass. It should cover no more, or unrelated writes would force another validation. Each field
+//! has a one-letter tag, which only keeps different kinds of field apart.
 
 use std::collections::BTreeSet;
 

@@ -13,7 +13,11 @@ use crate::state::StateView;
 impl Effect {
     /// Counts each key that overlaps another, and whose precedence changes, as a changed one.
     pub(super) fn add_precedence_changes<V: StateView>(&mut self, view: &V) -> Result<(), V::Error> {
+        let concerns_all = self.own.keys().any(changes_only_precedence);
         for descendant in &mut self.descendants {
+            if !concerns_all && descendant.has_no_overrides() {
+                continue;
+            }
             let mut changed = Vec::new();
             for (index, key) in descendant.keys().enumerate() {
                 if changes_only_precedence(key) && overlaps_another_key(view, descendant, &key.key)? {

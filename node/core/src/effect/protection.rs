@@ -15,13 +15,30 @@ use crate::state::StateView;
 
 /// True if the approvals and freezes of the first namespace of `lineage` also apply to the values that it inherits.
 pub fn is_protected(lineage: &[Arc<ConfigNamespace>], cluster: &ClusterRecord) -> bool {
-    let workflow = effective_workflow(iter_lineage(lineage));
+    is_protected_by(effective_workflow(iter_lineage(lineage)), lineage, cluster)
+}
+
+/// `workflow` is the effective one of `lineage`.
+fn is_protected_by(workflow: Workflow, lineage: &[Arc<ConfigNamespace>], cluster: &ClusterRecord) -> bool {
     let keeps_old_default = workflow.protect_inherited.is_none()
         && lineage
             .first()
             .is_some_and(|own| cluster.unprotected_paths.contains(&own.path))
         && inheritance_chain(iter_lineage(lineage)).skip(1).any(accepts_deploys);
     cluster.protects_inherited(workflow) && !keeps_old_default
+}
+
+/// See [`ViewEffect::required_approvals`].
+pub(super) fn required_approvals(lineage: &[Arc<ConfigNamespace>]) -> u8 {
+    approvals_required_by(effective_workflow(iter_lineage(lineage)))
+}
+
+const fn approvals_required_by(workflow: Workflow) -> u8 {
+    if workflow.require_approval {
+        workflow.min_approvers
+    } else {
+        0
+    }
 }
 
 /// The namespaces that inherit from one that accepts deploys, and so could block those if they were protected.
@@ -42,18 +59,13 @@ fn accepts_deploys(namespace: &ConfigNamespace) -> bool {
 }
 
 impl ViewEffect {
-    pub(crate) fn workflow(&self) -> Workflow {
-        effective_workflow(iter_lineage(&self.lineage))
+    pub(crate) const fn workflow(&self) -> Workflow {
+        self.workflow
     }
 
     /// Approvals required for a change of this namespace's values; 0 if direct writes are allowed.
-    pub fn required_approvals(&self) -> u8 {
-        let workflow = self.workflow();
-        if workflow.require_approval {
-            workflow.min_approvers
-        } else {
-            0
-        }
+    pub const fn required_approvals(&self) -> u8 {
+        approvals_required_by(self.workflow)
     }
 
     /// The freeze of this namespace or an ancestor that covers `time`.
@@ -73,7 +85,7 @@ impl Effect {
     /// The indirectly changed views that have `protectInherited` in effect.
     pub(crate) fn protected_views(&self, cluster: &ClusterRecord) -> impl Iterator<Item = &ViewEffect> {
         self.indirectly_changed_views()
-            .filter(|view| is_protected(&view.lineage, cluster))
+            .filter(|view| is_protected_by(view.workflow, &view.lineage, cluster))
     }
 
     /// Approvals that the strictest protected view requires; 0 if none requires any.

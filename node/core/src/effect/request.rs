@@ -1,10 +1,9 @@
 //! The effect of a publish request: computing it, recording it at submission, and comparing it with what was recorded.
 //!
-//! The *effect* is how a change alters effective views. A view is *protected* if it has `workflow.protectInherited`, so
-//! that its own approvals and freezes apply to the values that it inherits. A request *reveals* a stored value if
-//! readers get it only afterwards, as when an override is deleted or `final` is cleared. Reviewers approve those values
-//! too, so the request records them in `inheritance`, and is outdated if they change. `spec()` is `None` for a
-//! governance request.
+//! A view is *protected* if it has `workflow.protectInherited`, so that its own approvals and freezes apply to the
+//! values that it inherits. A request *reveals* a stored value if readers get it only afterwards, as when an override
+//! is deleted or `final` is cleared. Reviewers approve those values too, so the request records them in `inheritance`,
+//! and is outdated if they change. `spec()` is `None` for a governance request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,6 +26,8 @@ impl PublishRequest {
     pub fn to_edit(&self, namespace: &ConfigNamespace) -> Option<Edit<'_>> {
         match &self.subject {
             Subject::Key(_) => Some(self.to_value_edit()),
+            // No view remains to be validated; see `raise_subtree_requirements` for its approvals.
+            Subject::Governance(_) if self.subtree().is_some() => None,
             Subject::Governance(change) => match change.as_ref() {
                 GovernanceChange::Entry { key, meta } => Some(Edit::Final(key, meta.is_final)),
                 GovernanceChange::Settings(change) => {
@@ -112,6 +113,9 @@ impl PublishRequest {
             && let Some(effect) = self.compute_effect(view, lineage)?
         {
             request.raise_review_rules(&effect, &cluster);
+        }
+        if !self.state.is_final() {
+            request.raise_subtree_requirements(view)?;
         }
         Ok(request)
     }

@@ -1,13 +1,12 @@
 //! An override shields its namespace: it keeps an ancestor's edit of the key from reaching it. This module keeps
 //! unsettled changes from counting as such a shield, or from hiding what the edit changes.
 //!
-//! A change is *unsettled* while it is temporary, or a rollout has not finished with it. Suppose that `/shop/eu`
-//! overrides `limit` for one hour, and `/shop` changes `limit` meanwhile. `/shop/eu` gets the new value when the hour
-//! is over, so the edit must meet its schema and approvers now. Such an override is a *gap* in the shield. Likewise, an
-//! edit is compared with the value *beneath* a temporary or failed one, which is the value that it replaced.
+//! Suppose that `/shop/eu` overrides `limit` for one hour, and `/shop` changes `limit` meanwhile. `/shop/eu` gets the
+//! new value when the hour is over, so the edit must meet its schema and approvers now. Such an override is a gap in
+//! the shield. Likewise, an edit is compared with the value beneath a temporary or failed one.
 //!
-//! A key's *stack* lists its unsettled changes, newest first, above its last settled value. A *layer* is what one of
-//! them has made of the key. The *lasting* layer is the newest one that is neither temporary nor failed.
+//! The *lasting* layer of a key's [stack](crate::unsettled::Stack) is the newest one that is neither temporary nor
+//! failed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! What has happened to a key's versions since they were published. The versions themselves are immutable.
 //!
 //! A version *fails* if its rollout fails or is aborted, and is *delivered* once a rollout has accepted it. The key
-//! remembers a failure so that a later revert does not send the same value unnoticed. A version is undone *beneath* a
+//! remembers a failure so that a later revert does not send the same value unnoticed. A version is undone beneath a
 //! temporary value if that value was published after it and is still live. The undo then changes nothing for readers
 //! yet, and this record makes the expiry skip the undone version.
 

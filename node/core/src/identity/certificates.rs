@@ -31,8 +31,8 @@ pub fn is_spiffe_subject(subject: &Principal) -> bool {
 fn certificate_user(name: &str) -> Principal {
     Principal {
         kind: PrincipalKind::User,
-        realm: CERTIFICATE_REALM.to_owned(),
-        name: name.to_owned(),
+        realm: CERTIFICATE_REALM.into(),
+        name: name.into(),
     }
 }
 

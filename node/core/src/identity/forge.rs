@@ -44,8 +44,8 @@ impl Forge {
     pub(crate) fn login(&self, id: i64) -> Principal {
         Principal {
             kind: PrincipalKind::User,
-            realm: self.name.clone(),
-            name: id.to_string(),
+            realm: self.name.as_str().into(),
+            name: id.to_string().into(),
         }
     }
 

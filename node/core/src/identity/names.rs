@@ -2,6 +2,8 @@
 //!
 //! Log entries are replayed against these lists: changing one needs a new cluster version.
 
+use std::borrow::Cow;
+
 use super::{Preset, glob_matches};
 
 /// Lower-case patterns of workload identities.
@@ -116,7 +118,10 @@ const fn ascii_set(text: &str) -> u128 {
 }
 
 fn matches_any(patterns: &[Pattern], name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
+    let mut name = Cow::Borrowed(name);
+    if name.bytes().any(|byte| byte.is_ascii_uppercase()) {
+        name.to_mut().make_ascii_lowercase();
+    }
     let absent = !ascii_set(&name);
     let mut candidates = patterns.iter().filter(|pattern| (pattern.needed & absent) == 0);
     candidates.any(|pattern| unprefixed_variants(&name).any(|variant| glob_matches(pattern.glob, variant)))

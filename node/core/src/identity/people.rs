@@ -2,6 +2,7 @@
 //! that.
 
 use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -11,6 +12,7 @@ use super::certificates::is_certificate_pattern;
 use super::names::{self, AssumedRole};
 use super::{ANONYMOUS_REALM, CERTIFICATE_REALM, Identity, IssuerSubjects, Preset, glob_matches, is_spiffe_subject};
 use crate::principal::{Actor, KUBERNETES_REALM, Principal, PrincipalKind};
+use crate::text::{SmolStr, ToSmolStr as _};
 
 /// The default of `humans.include`.
 pub(super) const ALL_USERS: &str = "user:*";
@@ -182,8 +184,11 @@ impl Identity {
             self.check_name_can_be_person(login, preset)?;
         }
 
-        let subject = person.to_string();
-        let matches = |pattern: &&String| glob_matches(pattern, &subject);
+        // Only users get this far, so the default pattern needs no text to match.
+        let subject = OnceCell::<SmolStr>::new();
+        let matches = |pattern: &&String| {
+            pattern.as_str() == ALL_USERS || glob_matches(pattern, subject.get_or_init(|| person.to_smolstr()))
+        };
         if let Some(pattern) = self.humans.exclude.iter().find(matches) {
             return Err(NonPersonReason::Excluded(pattern.clone()));
         }
@@ -191,18 +196,17 @@ impl Identity {
         if groups.iter().any(|group| self.includes_group(group)) {
             return Ok(());
         }
-        let included: Vec<&String> = self.humans.include.iter().filter(matches).collect();
-        if included.is_empty() {
+        let included = || self.humans.include.iter().filter(matches);
+        if included().next().is_none() {
             return Err(NonPersonReason::NotIncluded(person.into_owned()));
         }
 
         // Accept the name unless it is ambiguous and no explicit rule covers it. An alias or a trusted AWS role counts
         // as an explicit rule.
-        let is_unnamed_certificate = is_strict
-            && login.realm == CERTIFICATE_REALM
-            && !included.iter().any(|pattern| is_certificate_pattern(pattern));
+        let is_unnamed_certificate =
+            is_strict && login.realm == CERTIFICATE_REALM && !included().any(|pattern| is_certificate_pattern(pattern));
         let needs_rule = is_unnamed_certificate || preset.is_some_and(|preset| is_ambiguous(preset, login));
-        if *person != *login || !needs_rule || included.iter().any(|pattern| is_explicit_pattern(pattern)) {
+        if *person != *login || !needs_rule || included().any(|pattern| is_explicit_pattern(pattern)) {
             return Ok(());
         }
 
@@ -211,7 +215,7 @@ impl Identity {
         }
         Err(NonPersonReason::Ambiguous {
             subject: person.into_owned(),
-            has_default: included.iter().any(|pattern| *pattern == ALL_USERS),
+            has_default: self.humans.include.iter().any(|pattern| pattern == ALL_USERS),
         })
     }
 

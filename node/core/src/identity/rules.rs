@@ -3,8 +3,8 @@
 //! The *strict* rules are those of [`Feature::OnlyPeopleApprove`]: a client certificate is a machine unless a rule names
 //! it, a cluster without a preset has the `Generic` one, and the case pairs of single languages are one name.
 //!
-//! Only root admins can change the settings. So if those rules could leave too few of them, the raise *keeps* the affected
-//! ones: the earlier rules judge them until the settings no longer demote them.
+//! Only root admins can change the settings. So if those rules could leave too few of them, the raise keeps the
+//! affected ones: the earlier rules judge them until the settings no longer demote them.
 
 use std::collections::BTreeSet;
 
@@ -85,7 +85,7 @@ impl Identity {
                 let member = Principal {
                     kind: PrincipalKind::User,
                     realm: subject.realm.clone(),
-                    name: "anyone".to_owned(),
+                    name: "anyone".into(),
                 };
                 let loses_members = self.preset.is_none()
                     || (subject.realm == CERTIFICATE_REALM && becomes_machine(&member, &[subject.clone()].into()));

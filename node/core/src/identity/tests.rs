@@ -139,7 +139,7 @@ fn alias_resolution_keeps_groups_and_address() {
     let actor = Actor {
         principal: login("user:corp/ada@example.com"),
         groups: [login("group:corp/admins")].into(),
-        ip: Some("10.0.0.1".to_owned()),
+        ip: Some("10.0.0.1".into()),
     };
     let person = identity.resolve_actor(&actor);
     assert_eq!(person.principal, login("user:ada"));

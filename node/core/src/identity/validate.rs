@@ -89,7 +89,10 @@ pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError
 
 fn validate_realm(field: String, realm: &str) -> Result<(), IdentityError> {
     let reserved = [KUBERNETES_REALM, CERTIFICATE_REALM, ANONYMOUS_REALM];
-    let limit = format!("1 to 63 of [a-z0-9.-], and none of {}", reserved.join(", "));
+    let limit = format!(
+        "1 to 63 lower-case letters, digits, dots or dashes, with a letter or digit at each end, and none of {}",
+        reserved.join(", ")
+    );
     require(is_realm(realm) && !reserved.contains(&realm), field, limit)
 }
 
@@ -224,7 +227,8 @@ fn is_valid_text(text: &str) -> bool {
     (1..=Identity::MAX_TEXT_BYTES).contains(&text.len()) && !text.chars().any(char::is_control)
 }
 
-/// Requires https, since over plain http anyone on the network path could substitute keys.
+/// Requires https, since over plain http anyone on the network path could substitute keys. Apply runs this, so it
+/// uses no URL library, whose next release could judge an old entry differently.
 fn validate_url(field: &str, text: &str) -> Result<(), IdentityError> {
     let host = text.strip_prefix("https://").and_then(|rest| rest.split('/').next());
     let plain = |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b'?' | b'#' | b'@' | b'"' | b'<' | b'>' | b'\\');

@@ -1,4 +1,6 @@
 //! `Period`: a duration in whole seconds, written like `1h30m`.
+//!
+//! Log entries and digests contain periods, so no library decides what parses or how it is written.
 
 use std::fmt;
 
@@ -34,7 +36,13 @@ impl Period {
                     .find_map(|(name, unit)| Some((part.strip_suffix(*name)?, *unit)))?;
                 sum.checked_add(digits.parse::<u32>().ok()?.checked_mul(unit)?)
             });
-        let invalid = || format_error("duration", text, "([0-9]+[dhms])+, like 90s or 1h30m");
+        let invalid = || {
+            format_error(
+                "duration",
+                text,
+                "whole numbers with the units d, h, m or s, such as 90s or 1h30m",
+            )
+        };
         seconds.filter(|_| !text.is_empty()).map(Self).ok_or_else(invalid)
     }
 

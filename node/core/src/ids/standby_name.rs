@@ -19,7 +19,8 @@ impl StandbyName {
         let is_label = text.bytes().all(is_allowed) && !text.is_empty() && text.trim_matches('-') == text;
         let mut bytes = [0; MAX_BYTES];
         let start = bytes.get_mut(..text.len()).filter(|_| is_label);
-        let invalid = || format_error("standby name", text, "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?");
+        let shape = "1 to 63 lower-case letters, digits or dashes, with no dash at either end";
+        let invalid = || format_error("standby name", text, shape);
         start.ok_or_else(invalid)?.copy_from_slice(text.as_bytes());
         Ok(Self(bytes))
     }

@@ -24,7 +24,8 @@ pub enum SettingsField {
     Webhooks,
     Owner,
     Inherit,
-    /// The roles of one subject.
+    InheritRoles,
+    /// The roles of one subject, including the temporary ones.
     #[strum(disabled)]
     Roles(Principal),
     /// `requireApproval` and `minApprovers`, since setting the second implies the first.
@@ -63,7 +64,9 @@ impl SettingsField {
         let Governance {
             owner,
             inherit,
+            inherit_roles,
             roles,
+            temporary_roles,
             workflow,
             review_rules,
             schema,
@@ -100,7 +103,13 @@ impl SettingsField {
             Self::Webhooks => target.webhooks.clone_from(webhooks),
             Self::Owner => to.owner.clone_from(owner),
             Self::Inherit => to.inherit = *inherit,
-            Self::Roles(subject) => copy_roles(subject, roles, &mut to.roles),
+            Self::InheritRoles => to.inherit_roles = *inherit_roles,
+            Self::Roles(subject) => {
+                copy_roles(subject, roles, &mut to.roles);
+                to.temporary_roles.retain(|grant| grant.subject != *subject);
+                let grants = temporary_roles.iter().filter(|grant| grant.subject == *subject);
+                to.temporary_roles.extend(grants.cloned());
+            }
 
             Self::Approvals => {
                 workflow.require_approval = require_approval;
@@ -166,7 +175,7 @@ impl NamespaceSettings {
 
     pub(crate) fn differing_fields(&self, other: &Self) -> BTreeSet<SettingsField> {
         let both = [&self.governance, &other.governance];
-        let subjects = both.iter().flat_map(|it| it.roles.values().flatten());
+        let subjects = both.into_iter().flat_map(Governance::subjects);
         let rules = both.iter().flat_map(|it| &it.review_rules.approvers);
         let fields = SettingsField::iter()
             .chain(subjects.cloned().map(SettingsField::Roles))

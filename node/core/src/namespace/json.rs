@@ -2,11 +2,13 @@
 //!
 //! The fields are repeated rather than flattened, because `serde(flatten)` loses the field's path in parse errors.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::{
     Channels, Freeze, Governance, HistoryRetention, OmittedFields, PublishMode, RoleAssignments, RollbackMode,
-    SchemaBinding, WarningMode, Workflow,
+    SchemaBinding, TemporaryRole, WarningMode, Workflow,
 };
 use crate::ids::Period;
 use crate::review_rules::{ApproverRule, PullRequestSource, ReviewRules};
@@ -42,7 +44,8 @@ pub struct WorkflowSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(minimum = 1))]
     max_keys_per_request: Option<u16>,
-    /// The effect of a warning about a change: `warn` (the default) shows it, and `deny` rejects the change.
+    /// The effect of a warning about a change: `warn` shows it, and `deny` rejects the change. Default: inherited, else
+    /// only a change that breaks readers is rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, example = "deny"))]
     warnings: Option<WarningMode>,
@@ -145,7 +148,12 @@ impl WorkflowSettings {
 pub(super) struct GovernanceJson {
     owner: Option<String>,
     inherit: bool,
+    /// Only ever written as false, so that the digests of other settings stay as they were.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    inherit_roles: Option<bool>,
     roles: RoleAssignments,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    temporary_roles: BTreeSet<TemporaryRole>,
     workflow: Option<WorkflowSettings>,
     #[serde(skip_serializing_if = "Option::is_none")]
     schema: Option<SchemaBinding>,
@@ -168,7 +176,9 @@ impl From<Governance> for GovernanceJson {
         Self {
             owner: governance.owner,
             inherit: governance.inherit,
+            inherit_roles: (!governance.inherit_roles).then_some(false),
             roles: governance.roles,
+            temporary_roles: governance.temporary_roles,
             workflow: WorkflowSettings::join(governance.workflow, governance.review_rules),
             schema: governance.schema,
             history_retention: governance.history_retention,
@@ -184,7 +194,9 @@ impl From<GovernanceJson> for Governance {
         Self {
             owner: json.owner,
             inherit: json.inherit,
+            inherit_roles: json.inherit_roles.unwrap_or(true),
             roles: json.roles,
+            temporary_roles: json.temporary_roles,
             workflow,
             review_rules,
             schema: json.schema,

@@ -1,14 +1,13 @@
-//! The record of a rollout, which is stored with its namespace.
+//! The ledger of a rollout ([`Rollout`]), which is stored with its namespace.
 //!
-//! The record is also called the ledger. It lists the published changes that the rollout has not accepted yet, each
-//! identified by the log index of its publish. A change is accepted when it joins the last good view, which every
-//! reader gets, usually after its stages and bake. Until then, its entry names the versions to serve instead.
+//! Each change is identified by the log index of its publish. Until it is accepted, its entry names the versions to
+//! serve instead.
 //!
 //! For example, a request changes `pool` from version 3 to 4. Its entry has `versions: {pool: 3}` and is `Queued`. An
 //! `Attempt` makes it `Running`: the selected pods get version 4, and the others version 3. The methods that move the
 //! record are in the module `rollout`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, btree_map};
 use std::net::IpAddr;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -19,7 +18,10 @@ use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::rollout_settings::RolloutScope;
 
-/// The replicated progress of a namespace's rollout.
+/// A rollout's *ledger*: the published changes that it has not accepted yet, and its progress with them.
+///
+/// To *accept* a change is to add it to the last good view, which every reader gets, usually after its stages and bake.
+/// The ledger's `owner` is the namespace that has the rollout, which need not be the one that stores the keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Rollout {
@@ -32,7 +34,7 @@ pub struct Rollout {
     pub switched_at: u64,
     /// The changes that are not part of the last good view, oldest first.
     pub changes: Vec<WithheldChange>,
-    /// Delivers the changes that are [`HeldState::Running`].
+    /// Delivers the changes that are [`ChangeState::Running`].
     pub attempt: Option<Attempt>,
     /// What keeps the rollout from moving, as the operator last reported it.
     pub blocked: Option<String>,
@@ -100,12 +102,12 @@ pub struct WithheldChange {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub needs: BTreeSet<(ConfigKey, u64)>,
     pub request_id: Option<RequestId>,
-    pub state: HeldState,
+    pub state: ChangeState,
     /// `None` for a permanent change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub temporary: Option<TemporaryKind>,
     /// The version that readers get without this change, for each key that no accepted change covers; 0 for no value.
-    pub versions: BTreeMap<ConfigKey, u64>,
+    pub versions: BaseVersions,
 }
 
 /// A copy-on-write map from keys to versions. A publish copies the ledger of every descendant, and the copies share it.
@@ -116,6 +118,30 @@ pub struct BaseVersions(Arc<BTreeMap<ConfigKey, u64>>);
 impl From<BTreeMap<ConfigKey, u64>> for BaseVersions {
     fn from(versions: BTreeMap<ConfigKey, u64>) -> Self {
         Self(Arc::new(versions))
+    }
+}
+
+impl FromIterator<(ConfigKey, u64)> for BaseVersions {
+    fn from_iter<I: IntoIterator<Item = (ConfigKey, u64)>>(versions: I) -> Self {
+        Self(Arc::new(versions.into_iter().collect()))
+    }
+}
+
+impl IntoIterator for BaseVersions {
+    type Item = (ConfigKey, u64);
+    type IntoIter = btree_map::IntoIter<ConfigKey, u64>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        Arc::unwrap_or_clone(self.0).into_iter()
+    }
+}
+
+impl<'a> IntoIterator for &'a BaseVersions {
+    type Item = (&'a ConfigKey, &'a u64);
+    type IntoIter = btree_map::Iter<'a, ConfigKey, u64>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.iter()
     }
 }
 
@@ -149,7 +175,7 @@ pub enum TemporaryKind {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum HeldState {
+pub enum ChangeState {
     Queued,
     Running,
     /// Its bake waits for the stages of an urgent change. Every application keeps it.
@@ -158,7 +184,10 @@ pub enum HeldState {
     Failed(String),
 }
 
-/// One pass of a batch of changes through the stages and the bake.
+/// An *attempt*: one pass of a batch of changes through the stages and the bake.
+///
+/// Its *position* counts the stages from 0. With two stages, position 2 is the bake, and moving beyond it accepts the
+/// batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]

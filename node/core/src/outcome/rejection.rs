@@ -13,7 +13,7 @@ use crate::warning::Warning;
 /// Why a well-formed command was rejected. A rejected command changes nothing.
 ///
 /// Variant names are stable: they are condition reasons in Kubernetes and part of HTTP problems.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error, strum::IntoStaticStr)]
 #[serde(rename_all = "camelCase")]
 pub enum Rejection {
     /// Only `InitialiseCluster` is accepted before bootstrap.
@@ -29,7 +29,7 @@ pub enum Rejection {
     )]
     NewerClusterVersion { needed: u16, version: u16 },
     /// A field of the command violates a limit or format that only apply can check.
-    #[error("{field} is invalid: {detail}")]
+    #[error("{} is invalid: {detail}", if field == "for" { "the duration" } else { field.as_str() })]
     InvalidField {
         /// Name of the field as the user wrote it.
         field: String,
@@ -86,6 +86,9 @@ pub enum Rejection {
         /// The path, or `kubernetes-namespace/name` of an undeclared `ConfigNamespace`.
         namespace: String,
     },
+    /// A recursive deletion has ended the path, and the object's stamp is from before that.
+    #[error("{path} was deleted by publish request {request_id}")]
+    NamespaceDeleted { path: NamespacePath, request_id: RequestId },
     #[error("publish request {request_id} does not exist")]
     RequestNotFound { request_id: RequestId },
     /// The request ID already belongs to a request with different content.
@@ -216,8 +219,8 @@ pub enum Rejection {
     /// A `PublishRequest` object contains a secret in plain text. Anyone who can read the object could read the secret,
     /// so it must be submitted as a draft or a reference instead.
     #[error(
-        "{key} is a secret, which must not be stored in a Kubernetes object: submit it with `kubectl confman submit --draft`, or write a draft over HTTP (PUT \
-         /api/v1/drafts) and name its digest, or give the address of the secret as secretRef. Rotate the secret that was in the object"
+        "{key} is a secret, which must not be stored in a Kubernetes object: submit it with `kubectl confman submit --draft`, or write a draft over HTTP \
+         and name its digest, or give the address of the secret as secretRef. Rotate the secret that was in the object"
     )]
     PlainSecretInObject { key: ConfigKey },
     /// A secret would enter the log without the encryption or keyed digest that its schema requires.

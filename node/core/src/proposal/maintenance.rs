@@ -10,7 +10,7 @@ use crate::delegation::Delegations;
 use crate::digest::Digest;
 use crate::identity::Identity;
 use crate::ids::{ClusterId, NamespacePath, Period};
-use crate::namespace::{ConfigNamespace, RoleAssignments};
+use crate::namespace::{ConfigNamespace, RoleAssignments, TemporaryRole};
 use crate::principal::Principal;
 use crate::webhook::WebhookTarget;
 
@@ -57,13 +57,21 @@ pub struct LaterAccess {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Grants {
     pub roles: RoleAssignments,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub temporary_roles: BTreeSet<TemporaryRole>,
+    /// Whether `inherit: false` or `inheritRoles: false` keeps the ancestors' roles out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub blocks_inherited_roles: bool,
     pub webhooks: Vec<WebhookTarget>,
 }
 
 impl Grants {
     pub fn of(namespace: &ConfigNamespace) -> Self {
+        let governance = &namespace.settings.governance;
         Self {
-            roles: namespace.settings.governance.roles.clone(),
+            roles: governance.roles.clone(),
+            temporary_roles: governance.temporary_roles.clone(),
+            blocks_inherited_roles: !governance.gets_roles_from_above(),
             webhooks: namespace.settings.webhooks.clone(),
         }
     }
@@ -107,6 +115,11 @@ pub struct DeclaredRoles {
     /// Whether the lost cluster had accepted the object. If not, it counts only if the recovered state has its claim.
     pub was_accepted: bool,
     pub roles: RoleAssignments,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub temporary_roles: BTreeSet<TemporaryRole>,
+    /// Whether `inherit: false` or `inheritRoles: false` keeps the ancestors' roles out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub blocks_inherited_roles: bool,
 }
 
 /// Adds root admins without approval. No route accepts this command: a node proposes it for whoever can write to its

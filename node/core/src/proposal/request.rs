@@ -71,6 +71,9 @@ pub struct AuthenticatedReview {
     /// The reviewer's comment, at most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
+    /// Whether the reviewer has logged in through Kubernetes. Set from cluster version 10 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_kubernetes_login: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -196,7 +196,8 @@ impl RequestSpec {
 
     pub fn duplicate_keys(&self) -> BTreeSet<&ConfigKey> {
         let mut seen = BTreeSet::new();
-        self.keys().filter(|key| !seen.insert(*key)).collect()
+        let keys = self.keys().filter(|_| !self.more.is_empty());
+        keys.filter(|key| !seen.insert(*key)).collect()
     }
 
     /// Mutable access to the values written inline in the spec, so that the leader can encrypt them.

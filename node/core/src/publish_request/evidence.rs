@@ -47,6 +47,7 @@ pub struct Fallback {
     pub(crate) source: Digest,
 }
 
+/// A request's *evidence*: the merged pull requests that the leader has verified for it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Evidence {

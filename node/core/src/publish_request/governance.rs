@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{PublishRequest, Subject};
+use super::{PublishRequest, Subject, Subtree};
 use crate::cluster::{ClusterGovernance, StampKey};
 use crate::digest::Digest;
 use crate::entry::EntryMeta;
@@ -124,6 +124,8 @@ pub enum SettingsScope {
     AdminRecovery(BTreeSet<SettingsField>),
     /// Deletes the namespace. The settings have `inherit: false`, which has the same effect on its readers.
     Deletion,
+    /// Deletes the namespace with everything that it and its descendants hold.
+    RecursiveDeletion(Box<Subtree>),
 }
 
 impl SettingsScope {
@@ -135,8 +137,12 @@ impl SettingsScope {
     pub(crate) const fn fields(&self) -> Option<&BTreeSet<SettingsField>> {
         match self {
             Self::Fields(fields) | Self::AdminRecovery(fields) => Some(fields),
-            Self::All | Self::Deletion => None,
+            Self::All | Self::Deletion | Self::RecursiveDeletion(_) => None,
         }
+    }
+
+    pub(crate) const fn is_deletion(&self) -> bool {
+        matches!(self, Self::Deletion | Self::RecursiveDeletion(_))
     }
 
     pub(crate) fn replaces(&self, field: &SettingsField) -> bool {
@@ -179,8 +185,15 @@ impl PublishRequest {
     }
 
     pub fn deletes_namespace(&self) -> bool {
-        self.settings_change()
-            .is_some_and(|change| change.scope == SettingsScope::Deletion)
+        self.settings_change().is_some_and(|change| change.scope.is_deletion())
+    }
+
+    /// What the request ends, if it is a recursive deletion.
+    pub fn subtree(&self) -> Option<&Subtree> {
+        if let SettingsScope::RecursiveDeletion(subtree) = &self.settings_change()?.scope {
+            return Some(subtree.as_ref());
+        }
+        None
     }
 
     pub fn is_admin_recovery(&self) -> bool {

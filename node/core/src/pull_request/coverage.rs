@@ -31,7 +31,7 @@ pub type Coverage = BTreeMap<usize, BTreeSet<ConfigKey>>;
 /// A candidate pull request: when it was merged, and what it changed.
 type Candidate<'a> = (Timestamp, &'a ManifestChange);
 
-/// A request and the state that it would replace, as far as pull requests must account for them.
+/// A request's *baseline*: what it asks for and would replace, as far as pull requests must account for them.
 #[derive(Clone, Debug)]
 pub struct Baseline {
     /// Every value that the request lists, including unchanged ones. A key that it deletes is absent.
@@ -42,9 +42,8 @@ pub struct Baseline {
     submitted_at: Timestamp,
     /// Earlier pull requests are too old, were used by a published request, or predate `workflow.pullRequests`.
     merged_after: Timestamp,
-    /// The values that reviewers have rejected, and when the setting was turned on. It is unrelated to a rollout's
-    /// ledger.
-    ledger: UsedPullRequests,
+    /// The values that reviewers have rejected, and when the setting was turned on.
+    used: UsedPullRequests,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -96,7 +95,7 @@ impl Baseline {
             options: spec.options,
             submitted_at,
             merged_after: namespace.pull_requests_merged_after.unwrap_or(oldest).max(oldest),
-            ledger: namespace.ledger(),
+            used: namespace.used_pull_requests(),
         }))
     }
 
@@ -164,7 +163,7 @@ impl Baseline {
         }
         cover_replaced_values(manifest, &newest_first, &mut coverage)?;
         for (_, (merged_at, change)) in newest_first.iter().filter(|(index, _)| coverage.contains_key(index)) {
-            if let Some(rejected) = self.ledger.rejected.iter().find(|it| uses_up(it, *merged_at, change)) {
+            if let Some(rejected) = self.used.rejected.iter().find(|it| uses_up(it, *merged_at, change)) {
                 return Err(Uncovered::Rejected(rejected.key.clone()));
             }
         }
@@ -187,7 +186,7 @@ impl Baseline {
 
     /// Whether the requested value of `key` was rejected, or the key was written outside Git, since `pushed_at`.
     pub fn is_overruled(&self, key: &ConfigKey, pushed_at: Timestamp) -> bool {
-        let (value, mut rejected) = (self.values.get(key).copied(), self.ledger.rejected.iter());
+        let (value, mut rejected) = (self.values.get(key).copied(), self.used.rejected.iter());
         self.changes.get(key).is_some_and(|it| it.written_at >= Some(pushed_at))
             || rejected.any(|it| it.key == *key && it.value == value && it.at >= pushed_at)
     }
@@ -240,7 +239,7 @@ impl Baseline {
             (Uncovered::NoPullRequest(_), Some(at)) if age(at) >= MAX_AGE_MS => {
                 format!("{pull} was merged over 30 days ago; revert it and open a new one")
             }
-            (Uncovered::NoPullRequest(_), Some(at)) if Some(at) <= self.ledger.enabled_at => format!(
+            (Uncovered::NoPullRequest(_), Some(at)) if Some(at) <= self.used.enabled_at => format!(
                 "{pull} was merged before \
                 workflow.pullRequests was set to this branch; revert it and open a new one"
             ),

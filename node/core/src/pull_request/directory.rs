@@ -1,8 +1,8 @@
 //! What the leader reports about a forge's teams and the repository's ID, and the pins that those must match.
 //!
 //! A repository or team can be renamed or deleted, and someone else can then take its name. So a namespace pins the
-//! numeric ID that it first sees for each name, in its `UsedPullRequests` (here called its ledger, and unrelated to a
-//! rollout's). A later `Directory` with another ID for that name is refused.
+//! numeric ID that it first sees for each name, in its `UsedPullRequests`. A later `Directory` with another ID for that
+//! name is refused.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -55,7 +55,7 @@ impl TeamUse {
             }
         }
         if let Some(namespace) = lineage.first() {
-            used.pinned.extend(namespace.ledger().team_ids.into_keys());
+            used.pinned.extend(namespace.used_pull_requests().team_ids.into_keys());
         }
         used
     }
@@ -72,19 +72,19 @@ impl Directory {
         teams.map(|(_, group)| group.clone()).collect()
     }
 
-    /// Returns the ledger of `namespace` with the IDs that are new to it, or says which ID has changed.
+    /// Returns the `UsedPullRequests` of `namespace` with the IDs that are new to it, or says which ID has changed.
     pub(crate) fn pin(&self, namespace: &ConfigNamespace, forge: &Forge) -> Result<UsedPullRequests, String> {
-        let mut ledger = namespace.ledger();
+        let mut used = namespace.used_pull_requests();
         if namespace
             .pinned_repository_id()
             .is_some_and(|id| id != self.repository_id)
         {
             return Err("the repository has another ID than the pinned one; correct workflow.pullRequests".to_owned());
         }
-        ledger.repository_id = Some(self.repository_id);
-        ledger.team_ids.retain(|name, _| forge.teams.contains_key(name));
+        used.repository_id = Some(self.repository_id);
+        used.team_ids.retain(|name, _| forge.teams.contains_key(name));
         for (name, team) in &self.teams {
-            let pinned = *ledger.team_ids.entry(name.clone()).or_insert(team.id);
+            let pinned = *used.team_ids.entry(name.clone()).or_insert(team.id);
             if pinned != team.id {
                 return Err(format!(
                     "team {name} has ID {}, but had {pinned} when this namespace first used it; if it is the team that you \
@@ -93,6 +93,6 @@ impl Directory {
                 ));
             }
         }
-        Ok(ledger)
+        Ok(used)
     }
 }

@@ -65,12 +65,16 @@ impl Candidates<'_> {
     /// An approval does not count if its author lacks the right, now resolves to a contributor, or has already approved.
     /// If an alias has changed since the approval, the old and the new person must each pass these checks.
     pub(super) fn count(&self, has_right: &dyn Fn(&Actor) -> bool) -> (Vec<Principal>, BTreeSet<Principal>) {
+        if self.approvals.is_empty() && self.members.is_empty() {
+            return (Vec::new(), BTreeSet::new());
+        }
+
         let identity = self.identity;
-        let contributors: BTreeSet<_> = self
-            .contributors
-            .iter()
-            .map(|login| identity.resolve_person(login))
-            .collect();
+        let has_contributed = |person: &Principal| {
+            self.contributors
+                .iter()
+                .any(|login| identity.resolve_person(login) == *person)
+        };
         let mut seen = BTreeSet::new();
         let mut approvers = Vec::new();
         for approval in &self.approvals {
@@ -79,7 +83,7 @@ impl Candidates<'_> {
                     groups: approval.groups.clone(),
                     ..Actor::new(person.clone())
                 };
-                !contributors.contains(person) && self.is_distinguishable(&seen, person) && has_right(&actor)
+                !has_contributed(person) && self.is_distinguishable(&seen, person) && has_right(&actor)
             };
             let persons = approval.resolve_authors(identity);
             if !approval.is_by_person(identity) || !persons.iter().all(counts) {

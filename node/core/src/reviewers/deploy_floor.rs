@@ -11,7 +11,7 @@ use std::sync::Arc;
 use super::{UnmetRule, native_candidates};
 use crate::access::Action;
 use crate::identity::Identity;
-use crate::namespace::{ConfigNamespace, is_authorized, iter_lineage};
+use crate::namespace::{ConfigNamespace, is_authorized, iter_lineage, overseeing_lineage};
 use crate::obstacles::authorized_subjects;
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::publish_request::{PublishRequest, RequiredRule};
@@ -25,7 +25,7 @@ pub(crate) fn find_floor(lineage: &[Arc<ConfigNamespace>]) -> Option<&[Arc<Confi
         workflow.is_some_and(|workflow| workflow.require_approval)
     };
     let highest = lineage.iter().rposition(requires_approval)?;
-    lineage.get(highest..).filter(|_| highest > 1)
+    overseeing_lineage(lineage, highest).filter(|_| highest > 1)
 }
 
 /// The lineage of the ancestor whose admin must approve `request`, because it accepts more deploys.

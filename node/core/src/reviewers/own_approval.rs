@@ -1,8 +1,8 @@
 //! What one reviewer's approval would do to a request. Clients show this answer instead of counting for themselves.
 //!
 //! For example, a request needs two approvals, one of them from `group:dba`, and has one from somebody else. The
-//! approval of a database admin would count, and leave none missing. A `lineage` is a namespace and its ancestors,
-//! nearest first. `login` is the caller as authenticated, and `actor` is the person that its alias maps it to.
+//! approval of a database admin would count, and leave none missing. `login` is the caller as authenticated, and
+//! `actor` is the person that its alias maps it to.
 
 use std::sync::Arc;
 
@@ -152,12 +152,12 @@ pub fn is_waiting_for(
 ) -> bool {
     let may = |action| is_authorized(iter_lineage(lineage), &identity.resolve_actor(login), action);
     // An approved request that has enough approvals waits for a publisher, unless the leader will publish it after a
-    // schedule or freeze (`is_held`), or it is a standby change. If it has lost an approval, it waits for reviewers.
+    // schedule or freeze (`is_delayed`), or it is a standby change. If it has lost an approval, it waits for reviewers.
     match request.state {
         RequestState::PendingReview if request.is_admin_recovery() && may(Action::Govern) => true,
         RequestState::Approved if request.is_admin_recovery() => may(Action::Govern),
         RequestState::Approved if count_approvals(request, lineage, identity).are_enough() => {
-            !request.is_held && !request.is_standby() && may(Action::Publish)
+            !request.is_delayed && !request.is_standby() && may(Action::Publish)
         }
         RequestState::PendingReview | RequestState::Approved => {
             assess_approval(request, lineage, identity, login, &[]).would_count

@@ -29,7 +29,7 @@ impl PublishRequest {
     pub(crate) fn skip_review(&mut self) {
         self.required_approvals = 0;
         self.state = RequestState::Approved;
-        self.is_held = !self.waits_for_publisher && !self.is_standby();
+        self.is_delayed = !self.waits_for_publisher && !self.is_standby();
     }
 
     /// Ends the exemption of an unreviewed request, for a cause that the roles do not show.

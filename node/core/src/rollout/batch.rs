@@ -4,8 +4,8 @@
 //! of preference, and the leader starts one with which the served views stay valid. A change is left out while an
 //! ancestor's rollout still withholds it, or while it needs an earlier change that the batch lacks.
 //!
-//! A `lineage` is a namespace and its ancestors, nearest first. A change needs an earlier one if it repeats that
-//! change's value or keeps one of its edits. `is_undo` marks only the undos from before cluster version 5.
+//! A change needs an earlier one if it repeats that change's value or keeps one of its edits. `is_undo` marks only the
+//! undos from before cluster version 5.
 
 use std::collections::BTreeSet;
 
@@ -76,8 +76,8 @@ pub fn waits_for_ancestor<'a>(
             .iter()
             .filter(|change| !change.is_remainder || change.has_failed());
         let mut entries = rollout.changes.iter().chain(covered);
-        let held = entries.find(|change| change.overlaps(source, first, last) && !is_released(change))?;
-        Some((&ancestor.path, held))
+        let withheld = entries.find(|change| change.overlaps(source, first, last) && !is_released(change))?;
+        Some((&ancestor.path, withheld))
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{BaseVersions, HeldState, TemporaryKind, WithheldChange, direct_write_index};
+use super::{BaseVersions, ChangeState, TemporaryKind, WithheldChange, direct_write_index};
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::publish_request::PublishRequest;
@@ -17,11 +17,11 @@ impl WithheldChange {
             first_index: index,
             namespace,
             request_id: None,
-            versions: BTreeMap::new(),
+            versions: BaseVersions::default(),
             finals: BTreeMap::new(),
             is_undo: false,
             is_urgent: false,
-            state: HeldState::Queued,
+            state: ChangeState::Queued,
             temporary: None,
             bases: BaseVersions::default(),
             needs: BTreeSet::new(),
@@ -101,11 +101,11 @@ impl WithheldChange {
     }
 
     pub const fn has_failed(&self) -> bool {
-        matches!(self.state, HeldState::Failed(_))
+        matches!(self.state, ChangeState::Failed(_))
     }
 
     pub(crate) fn is_queued(&self) -> bool {
-        self.state == HeldState::Queued
+        self.state == ChangeState::Queued
     }
 
     /// Whether this change and `other` both have a value or the `final` flag of some key.
@@ -142,11 +142,11 @@ impl WithheldChange {
     }
 
     pub fn is_running(&self) -> bool {
-        self.state == HeldState::Running
+        self.state == ChangeState::Running
     }
 
     pub fn is_paused(&self) -> bool {
-        self.state == HeldState::Paused
+        self.state == ChangeState::Paused
     }
 
     /// Whether this entry has a publish in common with the log indexes `first..=last` of `namespace`.

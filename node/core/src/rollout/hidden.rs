@@ -1,16 +1,16 @@
 //! Keeps a change from finishing its bake while a temporary one hides its values from the applications.
 //!
 //! For example, a change sets `pool` to 50, and a temporary change then sets it to 5. While both run, pods get 5, so
-//! their health says nothing about 50. The first change is hidden: it returns to the queue with the temporary change in
-//! its `hidden_by`, and goes through the stages once that has ended.
+//! their health says nothing about 50. The first change is *hidden*: it returns to the queue with the temporary change
+//! in its `hidden_by`, and goes through the stages once that has ended.
 //!
 //! `owner` is the namespace of the rollout. Its ledger can also list changes of its ancestors and descendants, but its
-//! own readers never get those of descendants. A change is served while it is running or paused, unless it is an
+//! own readers never get those of descendants. A change is *served* while it is running or paused, unless it is an
 //! activation. Sets of `u64` hold the log indexes of changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HeldState, Rollout, WithheldChange};
+use super::{ChangeState, Rollout, WithheldChange};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 
 impl Rollout {
@@ -48,7 +48,7 @@ impl Rollout {
         if hidden.values().any(|hiding| hiding.is_disjoint(&remaining)) {
             return batch.clone();
         }
-        self.withdraw(&indexes, &HeldState::Queued, index);
+        self.withdraw(&indexes, &ChangeState::Queued, index);
         for change in &mut self.changes {
             let hiding = hidden.remove(&change.index).unwrap_or_default();
             change.hidden_by.extend(&hiding & &remaining);

@@ -1,7 +1,6 @@
 //! The ledger of a [`Rollout`]: the changes that it has not accepted, and so withholds from some or all readers.
 //!
-//! Changes are identified by log index. Accepting one adds it to the last good view, which every reader gets.
-//! Withdrawing one takes it from the readers that have it.
+//! Changes are identified by log index. Withdrawing one takes it from the readers that have it.
 //!
 //! An entry is in `changes` while it has a key to withhold. Suppose that a change of `pool` fails, and a later one is
 //! accepted. The later one covers the first, which moves to `covered`. It is kept there because an undo of the later
@@ -10,14 +9,13 @@
 //!
 //! In an entry, `versions` has the version that readers get instead, for each key that it still withholds. `bases` has
 //! the version before the change for every key that it wrote. `needs` names the earlier changes whose values it repeats
-//! or whose edits it keeps. The attempt is the current pass of the running changes through the stages. A paused change
-//! has reached every reader, and its bake waits for an urgent one. An activation of a standby change is never taken
-//! from the readers that have it, who are noted in `kept_by`. A parameter `index` is the log index of the command that
-//! is being applied.
+//! or whose edits it keeps. A paused change has reached every reader, and its bake waits for an urgent one. An
+//! activation of a standby change is never taken from the readers that have it, who are noted in `kept_by`. A parameter
+//! `index` is the log index of the command that is being applied.
 
 use std::collections::BTreeSet;
 
-use super::{HeldState, Rollout, WithheldChange};
+use super::{BaseVersions, ChangeState, Rollout, WithheldChange};
 use crate::ids::{ConfigKey, RequestId};
 use crate::rollout_settings::RolloutPlan;
 
@@ -102,7 +100,7 @@ impl Rollout {
         {
             return BTreeSet::from([change.index]);
         }
-        let states = [HeldState::Running, HeldState::Paused, HeldState::Queued];
+        let states = [ChangeState::Running, ChangeState::Paused, ChangeState::Queued];
         let mut by_state = states
             .iter()
             .map(|state| self.indexes(|change| change.state == *state && is_wanted(change)));
@@ -123,7 +121,7 @@ impl Rollout {
         let mut next = self.clone();
         next.withdraw(
             &(changes | &self.urgent_repeats(changes)),
-            &HeldState::Queued,
+            &ChangeState::Queued,
             self.revision,
         );
         next
@@ -136,7 +134,7 @@ impl Rollout {
 
     /// Takes `changes` from their readers at log `index`, and gives them this `state`. The changes that need them return
     /// to the queue, and the others go on.
-    pub(crate) fn withdraw(&mut self, changes: &BTreeSet<u64>, state: &HeldState, index: u64) {
+    pub(crate) fn withdraw(&mut self, changes: &BTreeSet<u64>, state: &ChangeState, index: u64) {
         // Note which readers have the activations first, since the attempt may end below.
         self.keep_activations();
         let served = self.served();
@@ -152,7 +150,7 @@ impl Rollout {
             .iter_mut()
             .filter(|change| dependent.contains(&change.index))
         {
-            change.state = HeldState::Queued;
+            change.state = ChangeState::Queued;
         }
         if let Some(attempt) = self.attempt.as_mut().filter(|_| was_served) {
             // Under a new ID, the operator forgets what it has observed with the withdrawn changes.
@@ -166,7 +164,7 @@ impl Rollout {
 
     /// Returns every served change to the queue, except activations.
     pub(crate) fn step_back(&mut self, index: u64) {
-        self.withdraw(&self.served(), &HeldState::Queued, index);
+        self.withdraw(&self.served(), &ChangeState::Queued, index);
     }
 
     /// Ends a stage that tests only applied deploys. They start again together with a newer deploy, so that the users of
@@ -175,14 +173,14 @@ impl Rollout {
         let running = self.running();
         let is_in_stage = self.attempt.as_ref().is_some_and(|attempt| attempt.stage.is_some());
         if is_in_stage && !running.is_empty() && running.is_subset(&self.applied_deploys()) {
-            self.withdraw(&running, &HeldState::Queued, index);
+            self.withdraw(&running, &ChangeState::Queued, index);
         }
     }
 
     /// Ends the attempt if no change is running any more. Paused changes then resume their bake in a new one.
     pub(crate) fn end_empty_attempt(&mut self, index: u64) {
         if self.attempt.is_some() && self.running().is_empty() {
-            self.stop(&HeldState::Queued, index);
+            self.stop(&ChangeState::Queued, index);
         }
     }
 
@@ -273,7 +271,7 @@ impl Rollout {
         // A remainder withholds nothing for now. Its `bases` name the keys to withhold if the later change ends.
         let mut remainder = change.clone();
         remainder.bases.retain(|key, _| is_untested || is_suspect(key));
-        remainder.versions.clear();
+        remainder.versions = BaseVersions::default();
         remainder.finals.clear();
         remainder.is_remainder = true;
         (!remainder.bases.is_empty()).then_some(remainder)
@@ -290,7 +288,7 @@ impl Rollout {
                 continue;
             }
             if !entry.has_failed() {
-                entry.state = HeldState::Queued;
+                entry.state = ChangeState::Queued;
             }
             self.covered.push(entry);
         }

@@ -1,8 +1,8 @@
 //! Moves the attempt of a [`Rollout`] through its stages. The commands decide whether a move is allowed.
 //!
-//! An attempt is one pass of a batch of changes through the stages and the bake; a rollout has at most one. An
-//! activation (of a standby change, such as a kill switch) must stay on for the readers that have it. So
-//! `keep_activations` copies the attempt's selection into the change's `kept_by` before an attempt ends or is replaced.
+//! A rollout has at most one attempt. An activation (of a standby change, such as a kill switch) must stay on for the
+//! readers that have it. So `keep_activations` copies the attempt's selection into the change's `kept_by` before an
+//! attempt ends or is replaced.
 //!
 //! A parameter `index` is the log index of the command that is being applied, and a set of `u64` names changes by the
 //! log indexes of their publishes. A paused change has reached every reader, who keep it while an urgent change
@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Attempt, HeldState, Rollout, WithheldChange};
+use super::{Attempt, ChangeState, Rollout, WithheldChange};
 use crate::ids::Timestamp;
 use crate::rollout_settings::RolloutPlan;
 
@@ -45,9 +45,7 @@ impl Rollout {
             // For a key that both have, the earlier entry wins: it names the state before both changes.
             later.versions.extend(earlier.versions);
             later.finals.extend(earlier.finals);
-            later
-                .bases
-                .extend(earlier.bases.iter().map(|(key, base)| (key.clone(), *base)));
+            later.bases.extend(earlier.bases);
             later.hidden_by.extend(earlier.hidden_by);
             later.needs.extend(earlier.needs);
             // A need of one of the merged publishes is now met within the entry.
@@ -79,15 +77,15 @@ impl Rollout {
         if let Some(overtaken) = self.attempt.take() {
             for change in self.changes.iter_mut().filter(|it| it.is_running()) {
                 if overtaken.is_for_everyone {
-                    change.state = HeldState::Paused;
+                    change.state = ChangeState::Paused;
                 } else if !change.is_urgent {
-                    change.state = HeldState::Queued;
+                    change.state = ChangeState::Queued;
                 }
             }
             self.switched_at = index;
         }
         for change in self.changes.iter_mut().filter(|it| batch.contains(&it.index)) {
-            (change.state, change.is_undo) = (HeldState::Running, false);
+            (change.state, change.is_undo) = (ChangeState::Running, false);
         }
         self.attempt = Some(Attempt {
             id: index,
@@ -129,7 +127,7 @@ impl Rollout {
         // readers replaces the new attempt with its own earlier stage and selection.
         for change in self.changes.iter_mut().filter(|change| change.is_running()) {
             if !activations.contains(&change.index) {
-                change.state = HeldState::Queued;
+                change.state = ChangeState::Queued;
             } else if let Some(reached) = &change.kept_by {
                 self.attempt = Some(Attempt {
                     id: index,
@@ -158,7 +156,7 @@ impl Rollout {
     }
 
     /// Ends the attempt, and gives the running changes this `state`. The paused ones bake again.
-    pub(crate) fn stop(&mut self, state: &HeldState, index: u64) {
+    pub(crate) fn stop(&mut self, state: &ChangeState, index: u64) {
         self.keep_activations();
         for change in self.changes.iter_mut().filter(|it| it.is_running()) {
             change.state = state.clone();
@@ -178,7 +176,7 @@ impl Rollout {
     fn resume_paused(&mut self) -> bool {
         let paused = self.changes.iter_mut().filter(|it| it.is_paused());
         paused.fold(false, |_, change| {
-            change.state = HeldState::Running;
+            change.state = ChangeState::Running;
             true
         })
     }

@@ -1,8 +1,7 @@
 //! The settings of a rollout to HTTP readers.
 //!
 //! This is `spec.rollout`. For example, a first stage with `pods: 1` gives a change to one pod, and a last stage that
-//! selects nothing gives it to everyone. A loosening is an edit of these settings that weakens them, such as a larger
-//! canary. It needs the approval of a second admin.
+//! selects nothing gives it to everyone. A loosening, such as a larger canary, needs the approval of a second admin.
 
 use std::collections::BTreeSet;
 

@@ -5,7 +5,7 @@ use std::fmt::Display;
 use super::marks::MORE_LOOSENINGS;
 use super::{StoredText, join};
 use crate::access::Role;
-use crate::ids::{NamespacePath, Period};
+use crate::ids::{NamespacePath, Period, Timestamp};
 use crate::principal::Principal;
 
 const MAX_IN_SUMMARY: usize = 8;
@@ -33,9 +33,13 @@ sentences! {
 // Namespaces, roles and the cluster.
 sentences! {
     namespace_deleted(path: &NamespacePath) = "{path} is deleted";
+    subtree_deleted(path: &NamespacePath, namespaces: usize, keys: usize, api_keys: usize) =
+        "{path} is deleted with everything below it (namespaces: {namespaces}, keys: {keys}, API keys: {api_keys})";
     readers_lose_inherited_values() = "its readers lose the inherited values";
     inherit_changes(from: bool, to: bool) = "inherit changes from {from} to {to}";
     role_granted(subject: &Principal, role: Role) = "{subject} becomes {role}";
+    inherit_roles_changes(from: bool, to: bool) = "inheritRoles changes from {from} to {to}";
+    role_granted_until(subject: &Principal, role: Role, until: Timestamp) = "{subject} becomes {role} until {until}";
     root_admin_added(admin: &Principal) = "{admin} becomes admin of /";
     too_few_root_admins_remain() = "fewer than two people remain admins of /";
     identity_changes() = "identity says anew who can log in as whom";

@@ -19,6 +19,13 @@ pub(super) const AMENDED: &str = "amended as ";
 pub(super) const NEWER_SETTINGS: &str = "newer settings were asked for";
 /// The nodes withdraw a request with these words, in the name of the person who replaces it.
 pub(crate) const REPLACEMENTS: [&str; 2] = [AMENDED, NEWER_SETTINGS];
+/// Begins the name of the actor of a deploy.
+pub(crate) const DEPLOY_AUTHOR: &str = "system:confman-deploy:";
+/// In [`super::promoted_by`], precedes the people who have promoted a rollout.
+pub(crate) const PROMOTED_BY: &str = "; promoted by ";
+/// Begins the operator's report of a pause or hand edit.
+pub(crate) const CONFIG_MAP: &str = "ConfigMap ";
+pub(crate) const FIELD_MANAGER: &str = ", field manager ";
 /// Begins the comment of the audit event that names an owner.
 pub(crate) const REVIEW_IS_OFF: &str = "review is off: ";
 /// The comment of the audit event with which the nodes turn review on.

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use super::marks::{AMENDED, DISMISSAL, ENDED_EARLY, EXTENDED, MACHINE_APPROVAL, MACHINES_PASSED, NEWER_SETTINGS};
 use super::{StoredText, join};
-use crate::ids::{ConfigKey, Period, RequestId, StandbyName, Timestamp};
+use crate::ids::{ConfigKey, NamespacePath, Period, RequestId, StandbyName, Timestamp};
 use crate::principal::Principal;
 
 // Submitting, reviewing and withdrawing.
@@ -34,6 +34,9 @@ sentences! {
     revision_changed(base: u64, revision: u64) =
         "the request was made against revision {base}, the namespace is at {revision}";
     namespace_no_longer_empty() = "the namespace is no longer empty";
+    subtree_changed() = "the subtree has changed since; request its deletion again";
+    grantee_revoked(key: &Principal) = "it grants a role to {key}, which has been revoked since";
+    deleted_by(path: &NamespacePath, id: &RequestId) = "{path} was deleted by request {id}";
     subject_changed() = "what the request changes was changed since";
     standby_replaced_by(id: &RequestId) = "replaced by request {id}";
     copy_rejected(id: &RequestId) = "request {id}, which makes the same change, was rejected";

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use super::Row;
-use super::usage::{held_versions, unsettled_stack};
+use super::usage::{earlier_versions, unsettled_stack};
 use crate::cluster_version::Feature;
 use crate::entry::{ConfigEntry, Version};
 use crate::ids::{NamespacePath, Timestamp};
@@ -167,7 +167,7 @@ fn expire_versions<V: StateView>(
         let undo = view.permanent_version(namespace, key, previous)?;
         let mut history = History::new(view);
         let unsettled = unsettled_stack(view, &mut history, namespace, key)?.map(|stack| stack.oldest_version());
-        let needed = held_versions(view, namespace, key)?.into_iter().chain(unsettled);
+        let needed = earlier_versions(view, namespace, key)?.into_iter().chain(unsettled);
         let needed = needed.chain(base_of_undo(view, &mut history, &entry, entry.last_version, now)?);
         let first_needed = needed.fold(undo.map_or(0, |it| it.number), u64::min);
         prune_versions(view, &mut entry, retention, first_needed, now)?

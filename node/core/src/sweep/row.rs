@@ -12,7 +12,7 @@ use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::ConfigNamespace;
 use crate::outcome::Outcome;
 use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
-use crate::rollout::{HeldState, WithheldChange};
+use crate::rollout::{ChangeState, WithheldChange};
 use crate::state::{SettingsRecord, StateView};
 use crate::sweep_record::RowId;
 use crate::value::ConfigValue;
@@ -232,8 +232,8 @@ impl Row {
 
 fn failure_reason(change: &mut WithheldChange) -> Option<(Part, &mut String)> {
     match &mut change.state {
-        HeldState::Failed(reason) => Some((Part::RolloutFailure(change.index), reason)),
-        HeldState::Queued | HeldState::Running | HeldState::Paused => None,
+        ChangeState::Failed(reason) => Some((Part::RolloutFailure(change.index), reason)),
+        ChangeState::Queued | ChangeState::Running | ChangeState::Paused => None,
     }
 }
 

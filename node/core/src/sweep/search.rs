@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use super::Row;
 use crate::erasure::ErasureTarget;
 use crate::ids::ConfigKey;
+use crate::json;
 use crate::state::StateView;
 
 /// A JSON file inside a JSON value is escaped twice.
@@ -50,8 +51,9 @@ impl TextSearch {
         Ok(places.collect())
     }
 
+    /// Writers of JSON differ in what they escape, so escaping the searched text would not do.
     fn is_in(&self, text: &str, depth: usize) -> bool {
-        text.contains(&self.0) || (depth > 0 && text.contains('\\') && self.is_in(&unescape(text), depth - 1))
+        text.contains(&self.0) || (depth > 0 && json::unescape(text).is_some_and(|text| self.is_in(&text, depth - 1)))
     }
 }
 
@@ -75,34 +77,6 @@ fn masked_keys<V: StateView>(view: &V, row: &Row) -> Result<BTreeSet<ConfigKey>,
         }
     }
     Ok(keys)
-}
-
-/// Resolves the JSON escapes in any text. Writers differ in what they escape, so escaping the searched text would not do.
-fn unescape(mut text: &str) -> String {
-    let mut units = Vec::with_capacity(text.len());
-    while let Some((before, after)) = text.split_once('\\') {
-        units.extend(before.encode_utf16());
-        let (unit, rest) = parse_escape(after).unwrap_or((u16::from(b'\\'), after));
-        units.push(unit);
-        text = rest;
-    }
-    units.extend(text.encode_utf16());
-    String::from_utf16_lossy(&units)
-}
-
-/// Parses what follows a backslash into a UTF-16 code unit and the remaining text.
-fn parse_escape(text: &str) -> Option<(u16, &str)> {
-    let byte = match text.bytes().next()? {
-        b'u' => return Some((u16::from_str_radix(text.get(1..5)?, 16).ok()?, text.get(5..)?)),
-        b'b' => 0x08,
-        b'f' => 0x0c,
-        b'n' => b'\n',
-        b'r' => b'\r',
-        b't' => b'\t',
-        literal @ (b'"' | b'\\' | b'/') => literal,
-        _ => return None,
-    };
-    Some((u16::from(byte), text.get(1..)?))
 }
 
 #[cfg(test)]

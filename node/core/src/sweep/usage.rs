@@ -63,7 +63,7 @@ impl<'v, V: StateView> Usage<'v, V> {
             }
         }
 
-        for number in held_versions(view, namespace, key)? {
+        for number in earlier_versions(view, namespace, key)? {
             if is_it(view.version(namespace, key, number)?) {
                 return Ok(Some(format!(
                     "a rollout still serves it as {path}; let the rollout of its replacement finish first"
@@ -134,7 +134,7 @@ fn rollout_with_snapshots<V: StateView>(
 }
 
 /// The versions of `key` that any rollout serves instead of the live one, and those that they return to.
-pub(super) fn held_versions<V: StateView>(
+pub(super) fn earlier_versions<V: StateView>(
     view: &V,
     namespace: &NamespacePath,
     key: &ConfigKey,
@@ -155,7 +155,7 @@ pub(super) fn held_versions<V: StateView>(
     Ok(numbers)
 }
 
-/// The states that `key` can have, if it is unsettled. Before cluster version 5, only [`held_versions`] are known.
+/// The states that `key` can have, if it is unsettled. Before cluster version 5, only [`earlier_versions`] are known.
 pub(super) fn unsettled_stack<V: StateView>(
     view: &V,
     history: &mut History<'_, V>,

@@ -1,6 +1,6 @@
 //! Tells whether a value carries part of an earlier change, as the next edit of a file usually does.
 //!
-//! A value carries a change if it keeps at least one of its edits. If a withheld change adds `debug: true` to a file,
+//! A value *carries* a change if it keeps at least one of its edits. If a withheld change adds `debug: true` to a file,
 //! and the next one changes only `pool`, the second value still has that line. Delivering it would deliver the first
 //! change too. A change's share is how much of it the value carries: nothing, a part or all.
 

@@ -21,7 +21,7 @@ use crate::publish_request::PublishingOptions;
 use crate::rollout::WithheldChange;
 use crate::state::StateView;
 
-/// What one change has made of a key. The default is the state before the key's first version.
+/// A *layer*: what one change has made of a key. The default is the state before the key's first version.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Layer {
     /// A version that has the value: the original, or a copy that an ending has restored.
@@ -49,7 +49,7 @@ impl Layer {
     }
 }
 
-/// Every state that a key can have for some reader, now or once a change has ended.
+/// A key's *stack*: every state that it can have for some reader, now or once a change has ended.
 pub struct Stack {
     /// The layers that a view can leave out, newest first. There is at least one.
     pub unsettled: Vec<(Layer, Arc<Unsettled>)>,

@@ -6,14 +6,14 @@
 //! the rollout withholds that value as before.
 //!
 //! An entry's `bases` has every key that its change wrote, even a covered one. Its `hidden_by` has the log indexes of
-//! the temporary changes whose end it waits for. A layer is a version whose change has not ended, and a remainder is
-//! the untested part of an accepted change, which stays in the ledger.
+//! the temporary changes whose end it waits for. A remainder is the untested part of an accepted change, which stays in
+//! the ledger.
 
 use std::collections::BTreeSet;
 
 use super::History;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::rollout::{HeldState, Rollout, WithheldChange};
+use crate::rollout::{ChangeState, Rollout, WithheldChange};
 use crate::state::StateView;
 
 impl Rollout {
@@ -70,7 +70,7 @@ impl Rollout {
         let namespace = &accepted.namespace;
         // The temporary changes that were on top of the keys when `accepted` was published.
         let mut replaced = BTreeSet::new();
-        for (key, base) in accepted.bases.iter() {
+        for (key, base) in &accepted.bases {
             replaced.append(&mut temporaries_at(history, namespace, key, *base)?);
         }
         let entries: Vec<_> = self.entries().collect();
@@ -113,7 +113,7 @@ impl Rollout {
         // serving the change now, all its served changes return to the queue. `index` is the current log index.
         if !self.entries().any(is_same) {
             self.changes.push(WithheldChange {
-                state: HeldState::Queued,
+                state: ChangeState::Queued,
                 deployed_to: None,
                 ..change.clone()
             });
@@ -123,7 +123,7 @@ impl Rollout {
             self.step_back(index);
         }
         for own in self.entries_mut().filter(|own| is_same(own)) {
-            own.state = HeldState::Queued;
+            own.state = ChangeState::Queued;
         }
         Ok(())
     }

@@ -1,8 +1,8 @@
 //! Resolves keys through inheritance in the views that can be served.
 //!
-//! A view is what some reader gets: the published values without some unsettled changes, which are those that are
-//! temporary or still in a rollout. So a key can have several values at once. If `/shop/prod` overrides `pool` only
-//! temporarily, its readers can get both the override and, later, the value of `/shop`. Rules must allow for both.
+//! A *view* is what some reader gets: the published values without some unsettled changes. So a key can have several
+//! values at once. If `/shop/prod` overrides `pool` only temporarily, its readers can get both the override and, later,
+//! the value of `/shop`. Rules must allow for both.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,6 @@
 //! A strict parser for webhook URLs, so that every other parser agrees on the host.
+//!
+//! Stored URLs are parsed again on every replay, so a new release of the `url` crate must not change what is valid.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 

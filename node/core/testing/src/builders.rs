@@ -9,7 +9,7 @@ use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::identity::{Identity, Preset};
 use confman_core::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
-use confman_core::namespace::{Claim, ConfigNamespace, Governance, NamespaceSettings, Workflow};
+use confman_core::namespace::{Claim, ConfigNamespace, Governance, NamespaceSettings, RoleClock, Workflow};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{
@@ -22,7 +22,7 @@ use confman_core::value::ConfigValue;
 use confman_core::webhook::{SecretSource, TargetName, WebhookFormat, WebhookHeaders, WebhookTarget, WebhookUrl};
 use ed25519_dalek::SigningKey;
 
-pub(crate) const KUBERNETES_NAMESPACE: &str = "confman";
+pub const KUBERNETES_NAMESPACE: &str = "confman";
 /// ID of the stamp key that a new `World` trusts.
 pub const KEY: &str = "k1";
 pub const KEY_DAYS: i64 = 90;
@@ -136,6 +136,7 @@ pub fn stored_namespace(path: NamespacePath, governance: Governance) -> ConfigNa
         schema_bound_at: BindingVersion::default(),
         created_over_keys: false,
         released: None,
+        role_clock: RoleClock::Unset,
         rollout: None,
     }
 }
@@ -237,6 +238,7 @@ pub fn http_review_command(id: &str, actor: Actor, statement: &ReviewStatement) 
         actor,
         digest: statement.digest,
         comment: statement.comment.clone(),
+        is_kubernetes_login: false,
     };
     review_command(id, statement.decision, Review::Authenticated(review))
 }

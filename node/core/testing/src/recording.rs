@@ -24,7 +24,8 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 
-const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../e2e/testdata");
+/// Relative to the core and to the store, whose tests run in their own folders.
+const TESTDATA: &str = "../../e2e/testdata";
 const RELEASES: &str = include_str!("../../../../e2e/testdata/releases.txt");
 /// The logs of earlier cluster versions were recorded with the release that brought this one.
 const FIRST_RECORDED_CLUSTER_VERSION: u16 = 8;

@@ -127,13 +127,13 @@ impl World {
         }
         let is_event = |change: &Change| matches!(change, Change::AppendAudit(_));
         let events = applied.changes.iter().any(is_event);
-        // A request that stays held records which freeze it waits for.
-        let stays_held = matches!(proposal.command, Command::PublishWaiting(_))
-            && matches!(applied.changes.as_slice(), [Change::PutRequest(request)] if request.is_held);
+        // A request that stays delayed records which freeze it waits for.
+        let stays_delayed = matches!(proposal.command, Command::PublishWaiting(_))
+            && matches!(applied.changes.as_slice(), [Change::PutRequest(request)] if request.is_delayed);
         // A request that waits for a person records that the teams behind it were read again.
         let is_renewal = matches!(proposal.command, Command::VerifyPullRequests(_))
             && matches!(applied.changes.as_slice(), [Change::PutRequest(request)] if request.evidence().is_some_and(|it| it.teams_read_at.is_some()));
-        let is_report = stays_held || is_renewal || (!events && !proposal.command.is_audited());
+        let is_report = stays_delayed || is_renewal || (!events && !proposal.command.is_audited());
         let is_audited = changes_governed_state(&applied) && !is_report;
         // Only the start and end of a sweep are always audited, and retention never is.
         let is_sweep = matches!(proposal.command, Command::SweepRows(_))

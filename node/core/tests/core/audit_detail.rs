@@ -125,7 +125,7 @@ fn name_with_a_separator_is_no_part_of_the_text() {
     world.raise_version(9);
     submit(&mut world, "a reason");
     let mut statement = world.review_statement("bob", "r1", Decision::Approve);
-    statement.user.username = subject(ODD_NAME).name;
+    statement.user.username = subject(ODD_NAME).name.into();
     world
         .apply(stamped_review_command("r1", sign(statement, KEY)))
         .expect("an approval");

@@ -6,7 +6,7 @@ use confman_core::backlog::{MAX_QUEUED_CHANGES, MAX_QUEUED_VALUES, MAX_STANDBY_C
 use confman_core::ids::StandbyName;
 use confman_core::proposal::Command;
 use confman_core::publish_request::RequestSpec;
-use confman_core::rollout::{HeldState, Rollout, WithheldChange};
+use confman_core::rollout::{ChangeState, Rollout, WithheldChange};
 use confman_core::state::Change;
 use confman_testing::builders::{key, path, put_entry_command, request_id, spec, workflow};
 use confman_testing::world::World;
@@ -29,7 +29,7 @@ fn with_queue(owner: &str, source: &str, changes: usize, keys: usize) -> World {
             .collect();
         rollout.changes.push(change);
     }
-    rollout.changes[0].state = HeldState::Failed("aborted".to_owned());
+    rollout.changes[0].state = ChangeState::Failed("aborted".to_owned());
     let mut namespace = Arc::unwrap_or_clone(world.namespace(owner).expect("a namespace"));
     namespace.rollout = Some(rollout.into());
     world.state.commit(vec![Change::PutNamespace(Box::new(namespace))]);

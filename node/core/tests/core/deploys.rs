@@ -11,7 +11,7 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{
     Command, DeployedValue, MoveRollout, Precondition, PublishDeploy, RolloutStep, UpdateEntryMetadata,
 };
-use confman_core::rollout::{Batch, HeldState, Rollout};
+use confman_core::rollout::{Batch, ChangeState, Rollout};
 use confman_core::rollout_settings::SAFEGUARDS_LABEL;
 use confman_core::verdict::Verdict;
 use confman_core::warning::Warning;
@@ -246,7 +246,7 @@ fn later_deploy_does_not_wait_behind_an_applied_one() {
     assert_eq!(publish(&mut world, later), "ok");
     let rollout = ledger(&world);
     let states: Vec<_> = rollout.changes.iter().map(|change| change.state.clone()).collect();
-    assert_eq!(states, [HeldState::Queued, HeldState::Queued]);
+    assert_eq!(states, [ChangeState::Queued, ChangeState::Queued]);
     assert_eq!(rollout.attempt, None);
 }
 

@@ -38,6 +38,25 @@ fn write_with_too_many_descendants_is_rejected_from_version_3() {
 }
 
 #[test]
+fn inherited_change_is_recorded_once_with_its_exceptions() {
+    let mut world = World::with_payments(UNREVIEWED);
+    add_children(&mut world, 0..1, false);
+    add_children(&mut world, 1..100, true);
+    world
+        .apply(put_entry_command("bob", "/payments/c1", "rate", "1"))
+        .expect("an override");
+
+    let applied = world.propose(put_entry_command("bob", "/payments", "rate", "2"));
+    let mut rows = Vec::new();
+    for change in &applied.changes {
+        if let Change::PutInheritedEvents(record) = change {
+            rows.extend(record.subtrees.iter().map(|(path, runs)| (path.as_str(), runs.len())));
+        }
+    }
+    assert_eq!(rows, [("/payments", 1), ("/payments/c0", 0), ("/payments/c1", 0)]);
+}
+
+#[test]
 fn namespace_cannot_take_the_name_of_an_inherited_key() {
     use confman_testing::builders::{governance, workflow};
     for (version, is_accepted) in [(8, true), (9, false)] {

@@ -12,7 +12,9 @@ fn value(text: &str) -> ConfigValue {
 
 fn parsed(content: &DiffContent) -> Value {
     match content {
-        DiffContent::Json(text) => serde_json::from_str(text).expect("a diff holds JSON"),
+        DiffContent::Json(text) | DiffContent::SecretRef(text) => {
+            serde_json::from_str(text).expect("a diff holds JSON")
+        }
         DiffContent::Binary { .. } => unreachable!("no binary values here"),
     }
 }

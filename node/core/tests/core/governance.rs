@@ -276,7 +276,7 @@ fn check_inserted_namespace(mut world: World, without_role_below: &str, loosenin
         inherit: false,
         ..governance(&[(Role::Admin, &["amy"])])
     };
-    world.declare("root", "/a/b/c", "c", alone).expect("a declaration");
+    world.declare("ann", "/a/b/c", "c", alone).expect("a declaration");
     let stricter = Governance {
         workflow: Some(workflow(2)),
         ..governance(&[])

@@ -225,7 +225,7 @@ impl Generator {
         let id = &request.id;
         let (kind, line) = match (self.random.random_range(0..10), request.state) {
             (0, _) => {
-                let approver = request.approvers().next().map_or(someone, |it| &it.name);
+                let approver = request.approvers().next().map_or(someone, |it| it.name.as_str());
                 ("dismiss", format!("{who} dismisses {id} of={approver}"))
             }
             (1..5, RequestState::Approved) => ("trigger", format!("leader triggers {id}")),

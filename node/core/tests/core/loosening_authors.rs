@@ -99,7 +99,7 @@ impl Model {
         let root = root.expect("memory is always readable").expect("the root namespace");
         let viewers = root.settings.governance.roles.get(&Role::Viewer);
         let viewers = viewers.into_iter().flatten();
-        viewers.map(|viewer| viewer.name.clone()).collect()
+        viewers.map(|viewer| viewer.name.to_string()).collect()
     }
 
     fn write(&mut self, admin: usize, viewers: &[&'static str]) {
@@ -135,6 +135,7 @@ impl Model {
             actor: Actor::new(Principal::user(ADMINS[admin])),
             digest: open.digest,
             comment: None,
+            is_kubernetes_login: false,
         };
         let command = to_command(ReviewRequest {
             request_id: open.id.clone(),

@@ -28,29 +28,36 @@ use proptest::test_runner::TestRng;
 use serde_json::json;
 
 use crate::deploys::{FOLDER, deploy};
+use crate::recovery::recovery;
 use crate::scenario::ScenarioRunner;
 
 const SEEDS_PER_VERSION: u64 = 40;
 const STEPS: usize = 70;
-const PARENT: &str = "/p";
-const CHILD: &str = "/p/c";
-const FILE: &str = "web¦port";
+pub(crate) const PARENT: &str = "/p";
+pub(crate) const CHILD: &str = "/p/c";
+pub(crate) const FILE: &str = "web¦port";
 const CAUSE: &str = "pod web-0 crashes";
 
 struct Generator {
     runner: ScenarioRunner,
     random: TestRng,
     deploys: u64,
+    /// Whether the namespaces allow instant rollbacks.
+    is_instant: bool,
 }
 
 impl Generator {
-    fn new(version: u16, seed: u64) -> Self {
+    fn new(version: u16, seed: u64, is_instant: bool) -> Self {
         let mut runner = ScenarioRunner::at_version(version);
-        runner.execute_line("operator initialises c1 admins=root,ruth unreviewed");
+        let rollback = if is_instant { "rollback=instant" } else { "" };
+        runner.execute_line(&format!(
+            "operator initialises c1 admins=root,ruth unreviewed {rollback}"
+        ));
         let mut generator = Self {
             runner,
             random: seeded_rng(seed),
             deploys: 0,
+            is_instant,
         };
         for at in [PARENT, CHILD] {
             generator.runner.execute_line(&format!("root makes {at}"));
@@ -83,8 +90,11 @@ impl Generator {
             json!({"name": "keys", "readers": ["key:canary"], "soak": "30s", "isManual": self.chance(30)}),
         ];
         let rollout_settings = json!({"rollout": {"stages": stages[..self.pick(&[1, 2])], "bake": "2m"}});
-        let workflow = json!({"requireApproval": false, "minApprovers": 1, "autoUndo": true,
+        let mut workflow = json!({"requireApproval": false, "minApprovers": 1, "autoUndo": true,
             "defaultUndoWindow": self.pick(&["1m", "1h"]), "protectInherited": false});
+        if self.is_instant {
+            workflow["rollback"] = json!("instant");
+        }
         let mut settings = settings(Governance {
             workflow: serde_json::from_value(workflow).expect("a workflow"),
             ..governance(&[(Role::Editor, &["ada"]), (Role::Publisher, &["bob", "carol"])])
@@ -101,6 +111,31 @@ impl Generator {
             settings.webhooks.push(webhook_target("hook"));
         }
         settings
+    }
+
+    /// Lets the parent's requests publish without an approval.
+    fn drop_approvers(&mut self) {
+        let mut settings = self.runner.world.namespace(PARENT).expect("a parent").settings.clone();
+        settings.governance.workflow.as_mut().expect("a workflow").min_approvers = 0;
+        let outcome = self
+            .world()
+            .apply_seconded(put_namespace_command("root", PARENT, settings));
+        outcome.expect("valid settings");
+    }
+
+    /// Rolls back, or asks for a change that may need no approval.
+    fn act_as_publisher(&mut self) {
+        let (at, number) = (self.pick(&[PARENT, PARENT, CHILD]), self.pick(&[1, 2]));
+        if self.chance(50) {
+            self.runner
+                .execute_line(&format!("bob rolls-back {at}/rate to={number}"));
+            return;
+        }
+        let options = self.pick(&["", "expires=1m"]);
+        let line = format!("bob asks {at}/size value={number} {options} called=own");
+        if self.runner.execute_line(&line).starts_with("Approved") {
+            self.runner.execute_line("leader triggers own");
+        }
     }
 
     fn step(&mut self) {
@@ -326,6 +361,24 @@ impl Generator {
     }
 }
 
+/// Returns a cluster after the history of `seed`, without an upgrade. It also has rollbacks, ends with a restore, and may
+/// stop needing approvers halfway.
+pub(crate) fn run_history(version: u16, seed: u64) -> World {
+    let mut generator = Generator::new(version, seed, true);
+    for step in 0..STEPS {
+        if step == STEPS / 2 && seed.is_multiple_of(2) && version >= Feature::UnreviewedRequests.version() {
+            generator.drop_approvers();
+        }
+        generator.step();
+        if generator.chance(15) {
+            generator.act_as_publisher();
+        }
+    }
+    let restore = recovery(generator.world(), "c2");
+    generator.world().apply(restore).expect("a restore");
+    generator.runner.world
+}
+
 /// The first cluster version at which the releases proposed `command`, if it is one that `Generator::step` makes.
 #[expect(clippy::wildcard_enum_match_arm, reason = "the histories start at version 4")]
 fn first_proposed_at(command: &Command) -> u16 {
@@ -360,7 +413,7 @@ fn audit_log_verifies_after_mixed_histories_with_upgrades() {
     let mut effective = BTreeSet::new();
     for version in Feature::StagedReads.version()..=NEWEST_VERSION {
         for seed in first_seed()..first_seed() + SEEDS_PER_VERSION {
-            let mut generator = Generator::new(version, seed);
+            let mut generator = Generator::new(version, seed, false);
             for step in 0..STEPS {
                 if step == STEPS / 2 && seed % 4 == 0 && version < NEWEST_VERSION {
                     generator.world().raise_version(version + 1);

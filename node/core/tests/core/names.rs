@@ -225,6 +225,8 @@ fn rejections_do_not_reveal_unreadable_namespaces() {
             actor: caller(name),
             path: path("/payments"),
             expected_revision: None,
+            is_recursive: false,
+            subtree_digest: None,
         };
         let refused = world.apply(Command::DeleteNamespace(removal));
         refused.expect_err("it is not empty").to_string()

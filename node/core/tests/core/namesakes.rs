@@ -96,6 +96,30 @@ fn aliases_are_found_in_any_spelling_and_tell_namesakes_apart() {
 }
 
 #[test]
+fn namesake_is_found_among_many_names_through_the_aliases_of_both() {
+    let user = |name: String| Principal::user(&name);
+    let others = (0..500).map(|number| (user(format!("zoë.müller.{number}")), user(format!("zoë{number}"))));
+    let own = ["josé@example.com", "josé@example.org"].map(|login| (Principal::user(login), Principal::user("jose")));
+    let identity = Identity {
+        aliases: others.chain(own).collect(),
+        ..Identity::default()
+    };
+    let login = Principal::user("JOSÉ@example.com");
+    let strangers: Vec<Principal> = (0..64).map(|number| user(format!("ZOË.MÜLLER.{number}"))).collect();
+
+    for (name, is_namesake) in [
+        ("Jose", true),
+        ("josé@example.org", true),
+        (" Jose\u{301}@example.org", true),
+        ("jose@example.org", false),
+    ] {
+        let name = Principal::user(name);
+        let found = identity.find_namesake(&login, strangers.iter().chain([&name]));
+        assert_eq!(found, is_namesake.then_some(&name), "{name}");
+    }
+}
+
+#[test]
 fn case_pairs_of_single_languages_are_one_name_from_version_ten() {
     for (one, other, at_nine, at_ten) in [
         ("ipek", "İpek", false, true),

@@ -124,6 +124,7 @@ impl Oracle {
             | Command::RevokeApiKey(_)
             | Command::RecordDelivery(_)
             | Command::RecordManagedKeys(_)
+            | Command::RecordManualChange(_)
             | Command::NoteRotation(_)
             | Command::PublishWaiting(_)
             | Command::UndoRequest(_)

@@ -1,10 +1,14 @@
 //! Tests recovering a cluster from the state of a lost one, and the other maintenance commands.
 
+use std::collections::BTreeSet;
+
 use confman_core::access::Role;
 use confman_core::audit::AuditAction;
 use confman_core::cluster::RecoveryCause;
 use confman_core::identity::Identity;
+use confman_core::namespace::TemporaryRole;
 use confman_core::outcome::{Outcome, Rejection};
+use confman_core::principal::Principal;
 use confman_core::proposal::{Command, CompareReplicas, Grants, LaterAccess, RaiseClusterVersion, RecoverCluster};
 use confman_core::publish_request::RequestState;
 use confman_core::stamp::GovernanceStatement;
@@ -16,7 +20,7 @@ use confman_testing::builders::{
 use confman_testing::world::World;
 use serde_json::json;
 
-fn recovery(world: &World, id: &str) -> Command {
+pub(crate) fn recovery(world: &World, id: &str) -> Command {
     recovery_at(id, world.next_position().index - 1, RecoveryCause::Backup)
 }
 
@@ -166,6 +170,53 @@ fn restore_to_earlier_point_revokes_what_later_state_lacks_and_grants_nothing() 
     rewind(&mut world, |later| later.stamp_keys = vec![retired.clone()]);
     assert_eq!(world.state.stamp_key(KEY), Ok(Some(retired)));
     assert_eq!(world.state.stamp_key("added-later"), Ok(None));
+}
+
+#[test]
+fn restore_to_earlier_point_keeps_later_end_of_a_role() {
+    let mut world = World::new();
+    world.add_namespace("/payments", governance(&[(Role::Editor, &["carl"])]));
+    let grant = |role| TemporaryRole {
+        role,
+        subject: Principal::user("carl"),
+        until: seconds(500),
+    };
+    rewind(&mut world, |later| {
+        let grants = Grants {
+            temporary_roles: [grant(Role::Admin)].into(),
+            ..Grants::default()
+        };
+        later.grants.insert(path("/payments"), grants);
+    });
+    let restored = world.namespace("/payments").expect("it exists");
+    assert!(restored.settings.governance.roles.is_empty());
+    assert_eq!(
+        restored.settings.governance.temporary_roles,
+        BTreeSet::from([grant(Role::Editor)])
+    );
+}
+
+#[test]
+fn restore_to_earlier_point_keeps_out_roles_that_were_blocked_later() {
+    // `/shop` is a namespace only in the later state.
+    for blocking in ["/shop/web", "/shop"] {
+        let mut world = World::new();
+        for at in ["/payments", "/shop/web"] {
+            world.add_namespace(at, governance(&[]));
+        }
+        rewind(&mut world, |later| {
+            later.grants.entry(path(blocking)).or_default().blocks_inherited_roles = true;
+        });
+        let inherits = |at: &str| {
+            let restored = world.namespace(at).expect("it exists");
+            (
+                restored.settings.governance.inherit,
+                restored.settings.governance.inherit_roles,
+            )
+        };
+        assert_eq!(inherits("/shop/web"), (true, false), "{blocking}");
+        assert_eq!(inherits("/payments"), (true, true), "{blocking}");
+    }
 }
 
 #[test]

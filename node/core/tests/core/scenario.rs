@@ -336,7 +336,7 @@ fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> 
         }
         ["counted", name] => {
             let request = world.request(&id(name)).expect("the request exists");
-            let approvers: Vec<String> = request.approvers().map(|approver| approver.name.clone()).collect();
+            let approvers: Vec<String> = request.approvers().map(|approver| approver.name.to_string()).collect();
             let (count, required) = (approvers.len(), request.required_approvals);
             format!("{count} of {required}: {}", approvers.join(" "))
         }
@@ -435,6 +435,7 @@ fn format_result(applied: &Transition, events: &[audit::AuditAction]) -> String 
         Ok(Outcome::ApiKeyRevoked { name }) => format!("revoked {name}"),
         Ok(Outcome::DeliveryRecorded) => "delivery recorded".to_owned(),
         Ok(Outcome::DeployRecorded) => "deploy recorded".to_owned(),
+        Ok(Outcome::ManualChangeRecorded) => "manual change recorded".to_owned(),
         Ok(Outcome::ManagedKeysRecorded) => "keys recorded".to_owned(),
         Ok(Outcome::RotationNoted) => "rotation noted".to_owned(),
         Ok(Outcome::ClusterRecovered { cluster_id }) => format!("recovered {cluster_id}"),

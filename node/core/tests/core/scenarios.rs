@@ -7,8 +7,8 @@ use std::path::Path;
 use crate::scenario::run;
 
 pub(crate) fn all() -> Vec<(String, String)> {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
-    let files = std::fs::read_dir(&directory).expect("the folder of scenarios");
+    let directory = Path::new("tests/scenarios");
+    let files = std::fs::read_dir(directory).expect("the folder of scenarios");
     let mut files: Vec<_> = files.map(|file| file.expect("a file of the folder").path()).collect();
     files.sort();
     assert!(!files.is_empty(), "there are scenarios in {}", directory.display());

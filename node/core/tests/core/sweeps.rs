@@ -52,7 +52,7 @@ fn value_that_ancestor_rollout_holds_is_not_erased() {
     // An ancestor holds a descendant's change only if a schema relates keys, which needs a node to tell.
     let mut ancestor = ConfigNamespace::clone(&world.namespace("/a").expect("a namespace"));
     let held = &mut Arc::make_mut(ancestor.rollout.as_mut().expect("a rollout")).changes[0];
-    (held.namespace, held.versions) = (path("/a/b"), [(key("rate"), 1)].into());
+    (held.namespace, held.versions) = (path("/a/b"), [(key("rate"), 1)].into_iter().collect());
     world.state.commit(vec![Change::PutNamespace(Box::new(ancestor))]);
     let refusal = world.erase("/a", first_version("/a/b")).expect_err("held");
     assert_eq!(reason(&refusal), "ValueInUse");

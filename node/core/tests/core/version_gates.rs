@@ -152,7 +152,7 @@ fn publication_has_the_last_approvers_address_with_publisher_address() {
         let world = &mut runner.world;
         let id = world.state.requests().last().expect("a request").id.to_string();
         let bob = Actor {
-            ip: Some("192.0.2.7".to_owned()),
+            ip: Some("192.0.2.7".into()),
             ..caller("bob")
         };
         let statement = world.review_statement("bob", &id, Decision::Approve);
@@ -161,7 +161,7 @@ fn publication_has_the_last_approvers_address_with_publisher_address() {
             .expect("it counts");
         world.state.audit().last().expect("the publication").actor.ip.clone()
     });
-    assert_eq!(addresses, [None, Some("192.0.2.7".to_owned())]);
+    assert_eq!(addresses, [None, Some("192.0.2.7".into())]);
 }
 
 #[test]

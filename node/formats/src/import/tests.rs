@@ -1,5 +1,6 @@
 //! Tests the import of files in each format.
 
+mod known_types;
 mod manifests;
 mod secrets;
 

@@ -268,7 +268,7 @@ fn long_documented_table_matches_real_parsers() {
         });
         rows.push(format!("| {name} | {} |\n", cells.join(" | ")));
     }
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/formats.md");
+    let page = Path::new("../../docs/reference/formats.md");
     let (page, table) = (std::fs::read_to_string(page).expect("the page"), rows.concat());
     assert!(
         page.contains(&table),

@@ -156,6 +156,7 @@ pub(super) fn approve(reviewer: &str, request: &PublishRequest, digest: Digest) 
             actor: actor(reviewer),
             digest,
             comment: None,
+            is_kubernetes_login: false,
         }),
         verdict: None,
     })

@@ -2,18 +2,19 @@
 
 use confman_core::cluster::{ClusterGovernance, RecoveryCause};
 use confman_core::digest::Digest;
-use confman_core::ids::Period;
+use confman_core::ids::{Period, Timestamp};
 use confman_core::namespace::HistoryRetention;
 use confman_core::namespace::OmittedFields;
 use confman_core::principal::Principal;
 use confman_core::proposal::{
     AddComment, AddStampKey, AuthenticatedReview, Checkpoint, Command, CompareReplicas, DecideRollout,
     DeclareNamespace, DeleteDraft, DeleteEntry, DeleteNamespace, DeleteSchema, DeployedValue, DismissApproval,
-    FailedRollout, GovernCluster, IssueApiKey, MarkRotationDue, MoveRollout, OpenRequest, Precondition, PublishDeploy,
-    PublishWaiting, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecordManagedKeys,
-    RecoverAdmins, RecoverCluster, RegisterStampKey, ReleaseNamespace, ResetTime, RetireStampKey, Review,
-    ReviewRequest, RevokeApiKey, RollBackEntry, RolloutDecision, RolloutStep, SetIdentity, SubmitRequest, UndoRollout,
-    UndoWrite, UpdateEntryMetadata, WithdrawCause, WithdrawDeploy, WithdrawRequest,
+    FailedRollout, GovernCluster, IssueApiKey, ManualAction, MarkRotationDue, MoveRollout, OpenRequest, Precondition,
+    PublishDeploy, PublishWaiting, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery,
+    RecordManagedKeys, RecordManualChange, RecoverAdmins, RecoverCluster, RegisterStampKey, ReleaseNamespace,
+    ResetTime, RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry, RolloutDecision, RolloutStep,
+    SetIdentity, SubmitRequest, UndoRollout, UndoWrite, UpdateEntryMetadata, WithdrawCause, WithdrawDeploy,
+    WithdrawRequest,
 };
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, RequesterStatement, StampKeyStatement};
@@ -83,6 +84,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         ("release-namespace", Command::ReleaseNamespace(release)),
         ("release-with-grace", Command::ReleaseNamespace(ending)),
         ("record-managed-keys", Command::RecordManagedKeys(record_keys)),
+        ("record-manual-change", Command::RecordManualChange(manual_change())),
         ("submit-request", Command::SubmitRequest(submit_request())),
         ("submit-change-set", Command::SubmitRequest(submit_change_set())),
         (
@@ -258,6 +260,7 @@ fn sweep_commands(actor: &confman_core::principal::Actor) -> Vec<(&'static str, 
             actor: actor.clone(),
             digest: confman_core::digest::Digest::ZERO,
             comment: None,
+            is_kubernetes_login: false,
         }),
         verdict: None,
     };
@@ -293,7 +296,7 @@ fn undo_and_schedule_commands() -> Vec<(&'static str, Command)> {
     };
     let mut scheduled = submit_request();
     scheduled.spec.options = options();
-    let held = PublishWaiting {
+    let waiting = PublishWaiting {
         refusal: None,
         request_id: request_id("request-1"),
         verdict: Some(verdict()),
@@ -310,7 +313,7 @@ fn undo_and_schedule_commands() -> Vec<(&'static str, Command)> {
     vec![
         ("declare-frozen", Command::DeclareNamespace(frozen)),
         ("submit-with-terms", Command::SubmitRequest(scheduled)),
-        ("publish-held", Command::PublishWaiting(held)),
+        ("publish-held", Command::PublishWaiting(waiting)),
         ("undo-request", Command::UndoRequest(review_request(Decision::Undo))),
         ("undo-rollout", Command::UndoRollout(failed)),
     ]
@@ -369,6 +372,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
         actor: actor(),
         digest: digest(3),
         comment: Some("looks right".to_owned()),
+        is_kubernetes_login: false,
     };
 
     let delete = DeleteEntry {
@@ -461,6 +465,8 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
         actor: actor(),
         path: namespace.clone(),
         expected_revision: None,
+        is_recursive: false,
+        subtree_digest: None,
     };
 
     let describe = UpdateEntryMetadata {
@@ -593,4 +599,17 @@ fn internal_commands() -> Vec<(&'static str, Command)> {
             Command::RaiseClusterVersion(RaiseClusterVersion { to: 1 }),
         ),
     ]
+}
+
+fn manual_change() -> RecordManualChange {
+    RecordManualChange {
+        kubernetes_namespace: "shop".to_owned(),
+        owner: "payments".to_owned(),
+        config_map: "checkout".to_owned(),
+        action: ManualAction::Edited,
+        seen_at: Timestamp::from_millis(1_700_000_000_000),
+        field_manager: Some("kubectl-edit".to_owned()),
+        keys: vec!["MAX_RETRIES".to_owned()],
+        repeats: 2,
+    }
 }

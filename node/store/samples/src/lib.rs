@@ -22,7 +22,7 @@ use confman_core::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, Period
 use confman_core::loosening::Loosening;
 use confman_core::namespace::{
     Channels, Claim, ConfigNamespace, Freeze, Governance, HistoryRetention, NamespaceSettings, OmittedFields,
-    PublishMode, RollbackMode, SchemaBinding, SchemaReference, SettingsField, Workflow,
+    PublishMode, RoleClock, RollbackMode, SchemaBinding, SchemaReference, SettingsField, Workflow,
 };
 use confman_core::outcome::Outcome;
 use confman_core::principal::{Actor, Principal};
@@ -119,6 +119,8 @@ fn settings() -> NamespaceSettings {
         governance: Governance {
             owner: Some("payments@example.com".to_owned()),
             inherit: true,
+            inherit_roles: true,
+            temporary_roles: BTreeSet::new(),
             schema: Some(SchemaBinding::Inline("{\"type\":\"object\"}".to_owned())),
             history_retention: Some(HistoryRetention {
                 versions: 10,
@@ -184,6 +186,7 @@ pub fn namespace(namespace_path: &str) -> ConfigNamespace {
         schema_bound_at: BindingVersion::default(),
         created_over_keys: false,
         released: None,
+        role_clock: RoleClock::Unset,
         rollout: None,
     }
 }
@@ -273,7 +276,7 @@ pub fn undone_request() -> PublishRequest {
             ..spec()
         }),
         options: options(),
-        is_held: true,
+        is_delayed: true,
         undone: Some(Box::new(UndoRecord {
             by: Principal::user("ada"),
             at: time(10),
@@ -373,7 +376,7 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         waits_for_publisher: true,
         key_states: Vec::new(),
         options: PublishingOptions::default(),
-        is_held: false,
+        is_delayed: false,
         undone: None,
         inheritance: None,
         pull_request_check: None,
@@ -394,7 +397,7 @@ pub fn audit_event(namespace: &str, index: u64, seq: u32) -> AuditEvent {
             login: Some(Principal::parse("user:corp/bob").expect("a subject")),
             groups: [Principal::group("payments"), Principal::group("leads")].into(),
             stamp_key_id: Some("key-1".to_owned()),
-            ip: Some("192.0.2.7".to_owned()),
+            ip: Some("192.0.2.7".into()),
         },
         resource: AuditResource {
             namespace: path(namespace),
@@ -423,7 +426,7 @@ pub fn audit_event(namespace: &str, index: u64, seq: u32) -> AuditEvent {
             pull_request: None,
         }),
         comment: Some("more patience".to_owned()),
-        trace_id: Some("0af7651916cd43dd8448eb211c80319c".to_owned()),
+        trace_id: Some("0af7651916cd43dd8448eb211c80319c".into()),
         previous_hash: digest(6),
         hash: digest(7),
     }
@@ -453,7 +456,7 @@ fn review_request(decision: Decision) -> ReviewRequest {
 pub fn proposal(command: Command) -> Proposal {
     Proposal {
         proposed_at: time(7),
-        trace_id: Some("0af7651916cd43dd8448eb211c80319c".to_owned()),
+        trace_id: Some("0af7651916cd43dd8448eb211c80319c".into()),
         idempotency: Some(Idempotency {
             key: digest(11),
             fingerprint: digest(12),
@@ -477,7 +480,7 @@ fn actor() -> Actor {
     Actor {
         principal: Principal::user("ada"),
         groups: BTreeSet::from([Principal::group("staff")]),
-        ip: Some("192.0.2.7".to_owned()),
+        ip: Some("192.0.2.7".into()),
     }
 }
 
@@ -696,13 +699,13 @@ fn selected_pod() -> confman_core::rollout::SelectedPod {
 
 /// A namespace whose rollout has a failed change and a running one.
 pub fn namespace_with_rollout() -> ConfigNamespace {
-    use confman_core::rollout::{Attempt, HeldState, Promotion, Rollout, WithheldChange};
+    use confman_core::rollout::{Attempt, ChangeState, Promotion, Rollout, WithheldChange};
     let change = |index, state| WithheldChange {
         index,
         first_index: index,
         namespace: path("/teams"),
         request_id: Some(request_id("request-1")),
-        versions: [(key("limit"), 2)].into(),
+        versions: [(key("limit"), 2)].into_iter().collect(),
         finals: [(key("region"), false)].into(),
         is_undo: false,
         is_urgent: false,
@@ -715,8 +718,8 @@ pub fn namespace_with_rollout() -> ConfigNamespace {
         revision: 10,
         switched_at: 8,
         changes: vec![
-            change(7, HeldState::Failed("aborted".to_owned())),
-            change(9, HeldState::Running),
+            change(7, ChangeState::Failed("aborted".to_owned())),
+            change(9, ChangeState::Running),
         ],
         attempt: Some(Attempt {
             id: 10,

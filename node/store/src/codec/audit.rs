@@ -1,6 +1,7 @@
 //! Protobuf conversions for audit events and the head of the audit chain.
 
 use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditHead, AuditResource, AuditWorkflow};
+use confman_core::ids::ConfigKey;
 use confman_core::publish_request::{Operation, RequestState};
 
 use super::document::decode_optional_json;
@@ -10,8 +11,9 @@ use super::field::{
 };
 use super::proto::{
     AuditActorBody, AuditChangeBody, AuditEventBody, AuditHeadBody, AuditResourceBody, AuditWorkflowBody, DocumentBody,
-    TermsBody,
+    PositionBody, TermsBody,
 };
+use super::writer::{Encode, fields};
 use super::{CodecError, Kind, Record};
 
 tags!(
@@ -23,23 +25,21 @@ tags!(
     ApiKeyRevoked = 21, RotationDue = 22, ClusterRecovered = 23, ClusterGoverned = 24, RequestCommented = 25; Unknown
 );
 
-impl From<&AuditActor> for AuditActorBody {
-    fn from(actor: &AuditActor) -> Self {
-        let AuditActor {
-            principal,
-            login,
-            groups,
-            stamp_key_id,
-            ip,
-        } = actor;
-        Self {
-            principal: Some(principal.into()),
-            ip: ip.clone(),
-            groups: groups.iter().map(Into::into).collect(),
-            stamp_key_id: stamp_key_id.clone(),
-            login: login.as_ref().map(Into::into),
-        }
-    }
+fn actor_body(actor: &AuditActor) -> impl Encode {
+    let AuditActor {
+        principal,
+        login,
+        groups,
+        stamp_key_id,
+        ip,
+    } = actor;
+    fields(move |out| {
+        out.principal(1, principal);
+        out.optional_text(2, ip.as_deref());
+        out.principals(3, groups.iter());
+        out.optional_text(4, stamp_key_id.as_deref());
+        out.principals(5, login.iter());
+    })
 }
 
 impl TryFrom<AuditActorBody> for AuditActor {
@@ -50,19 +50,17 @@ impl TryFrom<AuditActorBody> for AuditActor {
             login: decode_optional(body.login)?,
             groups: decode_repeated(body.groups)?,
             stamp_key_id: body.stamp_key_id,
-            ip: body.ip,
+            ip: body.ip.map(Into::into),
         })
     }
 }
 
-impl From<&AuditResource> for AuditResourceBody {
-    fn from(resource: &AuditResource) -> Self {
-        let AuditResource { namespace, key } = resource;
-        Self {
-            namespace: namespace.to_string(),
-            key: key.as_ref().map(ToString::to_string),
-        }
-    }
+fn resource_body(resource: &AuditResource) -> impl Encode {
+    let AuditResource { namespace, key } = resource;
+    fields(move |out| {
+        out.text(1, namespace.as_str());
+        out.optional_text(2, key.as_ref().map(ConfigKey::as_str));
+    })
 }
 
 impl TryFrom<AuditResourceBody> for AuditResource {
@@ -75,25 +73,23 @@ impl TryFrom<AuditResourceBody> for AuditResource {
     }
 }
 
-impl From<&AuditChange> for AuditChangeBody {
-    fn from(change: &AuditChange) -> Self {
-        let AuditChange {
-            previous_version,
-            new_version,
-            previous_digest,
-            new_digest,
-            rests_on,
-            undoes,
-        } = change;
-        Self {
-            previous_version: *previous_version,
-            new_version: *new_version,
-            previous_digest: previous_digest.map(encode_digest),
-            new_digest: new_digest.map(encode_digest),
-            rests_on: *rests_on,
-            undoes: *undoes,
-        }
-    }
+fn change_body(change: &AuditChange) -> impl Encode {
+    let AuditChange {
+        previous_version,
+        new_version,
+        previous_digest,
+        new_digest,
+        rests_on,
+        undoes,
+    } = change;
+    fields(move |out| {
+        out.optional_number(1, *previous_version);
+        out.optional_number(2, *new_version);
+        out.optional_digest(3, *previous_digest);
+        out.optional_digest(4, *new_digest);
+        out.optional_number(5, *rests_on);
+        out.optional_number(6, *undoes);
+    })
 }
 
 impl TryFrom<AuditChangeBody> for AuditChange {
@@ -110,37 +106,37 @@ impl TryFrom<AuditChangeBody> for AuditChange {
     }
 }
 
-impl From<&AuditWorkflow> for AuditWorkflowBody {
-    fn from(workflow: &AuditWorkflow) -> Self {
-        let AuditWorkflow {
-            request_id,
-            state,
-            digest,
-            operation,
-            base_version,
-            to_version,
-            required_approvals,
-            contributors,
-            set_size,
-            set_position,
-            options,
-            pull_request,
-        } = workflow;
-        Self {
-            request_id: request_id.to_string(),
-            state: state.tag(),
-            digest: encode_digest(*digest),
-            operation: operation.map(Tagged::tag),
-            base_version: *base_version,
-            required_approvals: required_approvals.map(u32::from),
-            contributors: contributors.iter().map(Into::into).collect(),
-            to_version: *to_version,
-            set_size: *set_size,
-            set_position: *set_position,
-            terms: TermsBody::from_options(*options),
-            pull_request: pull_request.as_ref().map(DocumentBody::from_value),
-        }
-    }
+fn workflow_body(workflow: &AuditWorkflow) -> impl Encode {
+    let AuditWorkflow {
+        request_id,
+        state,
+        digest,
+        operation,
+        base_version,
+        to_version,
+        required_approvals,
+        contributors,
+        set_size,
+        set_position,
+        options,
+        pull_request,
+    } = workflow;
+    let terms = TermsBody::from_options(*options);
+    let pull_request = pull_request.as_ref().map(DocumentBody::from_value);
+    fields(move |out| {
+        out.text(1, request_id.as_str());
+        out.number(2, state.tag());
+        out.digest(3, *digest);
+        out.optional_number(4, operation.map(Tagged::tag));
+        out.optional_number(5, *base_version);
+        out.optional_number(6, *required_approvals);
+        out.principals(7, contributors.iter());
+        out.optional_number(8, *to_version);
+        out.optional_number(9, *set_size);
+        out.optional_number(10, *set_position);
+        out.optional_message(11, terms.as_ref());
+        out.optional_message(12, pull_request.as_ref());
+    })
 }
 
 impl TryFrom<AuditWorkflowBody> for AuditWorkflow {
@@ -170,7 +166,7 @@ impl Record for AuditEvent {
     const KIND: Kind = Kind::AuditEvent;
     type Body = AuditEventBody;
 
-    fn to_body(&self) -> AuditEventBody {
+    fn to_body(&self) -> impl Encode {
         let Self {
             id,
             position,
@@ -186,21 +182,22 @@ impl Record for AuditEvent {
             previous_hash,
             hash,
         } = self;
-        AuditEventBody {
-            id: id.clone(),
-            position: Some((*position).into()),
-            seq: *seq,
-            time: time.as_millis(),
-            action: action.tag(),
-            actor: Some(actor.into()),
-            resource: Some(resource.into()),
-            change: change.as_ref().map(Into::into),
-            workflow: workflow.as_ref().map(Into::into),
-            comment: comment.clone(),
-            trace_id: trace_id.clone(),
-            previous_hash: encode_digest(*previous_hash),
-            hash: encode_digest(*hash),
-        }
+        let workflow = workflow.as_ref().map(workflow_body);
+        fields(move |out| {
+            out.text(1, id);
+            out.message(2, &PositionBody::from(*position));
+            out.number(3, *seq);
+            out.time(4, *time);
+            out.number(5, action.tag());
+            out.message(6, &actor_body(actor));
+            out.message(7, &resource_body(resource));
+            out.optional_message(8, change.as_ref().map(change_body).as_ref());
+            out.optional_message(9, workflow.as_ref());
+            out.optional_text(10, comment.as_deref());
+            out.optional_text(11, trace_id.as_deref());
+            out.digest(12, *previous_hash);
+            out.digest(13, *hash);
+        })
     }
 
     fn from_body(body: AuditEventBody) -> Result<Self, CodecError> {
@@ -215,7 +212,7 @@ impl Record for AuditEvent {
             change: decode_optional(body.change)?,
             workflow: decode_optional(body.workflow)?,
             comment: body.comment,
-            trace_id: body.trace_id,
+            trace_id: body.trace_id.map(Into::into),
             previous_hash: decode_digest(&body.previous_hash, "event.previousHash")?,
             hash: decode_digest(&body.hash, "event.hash")?,
         })

@@ -9,13 +9,15 @@ use confman_core::proposal::{
 
 use super::document::decode_optional_json;
 use super::field::{
-    decode_digest, decode_optional, decode_optional_u16, decode_repeated, encode_digest, parse_id, required,
-    unknown_variant_error,
+    decode_digest, decode_optional, decode_optional_u16, decode_repeated, parse_id, required, unknown_variant_error,
 };
 use super::proto::{
     AuthenticatedReviewBody, DeclareNamespaceBody, DocumentBody, InitialiseClusterBody, ReleaseNamespaceBody,
-    ReviewRequestBody, SubmitRequestBody, VerdictBody, WithdrawRequestBody,
+    ReviewRequestBody, SignedRequesterBody, SignedReviewBody, SubmitRequestBody, WithdrawRequestBody,
 };
+use super::publish_request::spec_body;
+use super::verdict::verdict_body;
+use super::writer::{Encode, fields};
 use super::{CodecError, Record};
 
 impl From<&InitialiseCluster> for InitialiseClusterBody {
@@ -116,21 +118,21 @@ impl TryFrom<ReleaseNamespaceBody> for ReleaseNamespace {
     }
 }
 
-impl From<&SubmitRequest> for SubmitRequestBody {
-    fn from(command: &SubmitRequest) -> Self {
-        let SubmitRequest {
-            request_id,
-            spec,
-            requester,
-            verdict,
-        } = command;
-        Self {
-            request_id: request_id.to_string(),
-            spec: Some(spec.into()),
-            requester: Some(requester.into()),
-            verdict: verdict.as_ref().map(VerdictBody::from),
-        }
-    }
+pub(super) fn submit_body(command: &SubmitRequest) -> impl Encode {
+    let SubmitRequest {
+        request_id,
+        spec,
+        requester,
+        verdict,
+    } = command;
+    let (spec, requester) = (spec_body(spec), SignedRequesterBody::from(requester));
+    let verdict = verdict.as_ref().map(verdict_body);
+    fields(move |out| {
+        out.text(1, request_id.as_str());
+        out.message(2, &spec);
+        out.message(3, &requester);
+        out.optional_message(4, verdict.as_ref());
+    })
 }
 
 impl TryFrom<SubmitRequestBody> for SubmitRequest {
@@ -145,15 +147,19 @@ impl TryFrom<SubmitRequestBody> for SubmitRequest {
     }
 }
 
-impl From<&AuthenticatedReview> for AuthenticatedReviewBody {
-    fn from(review: &AuthenticatedReview) -> Self {
-        let AuthenticatedReview { actor, digest, comment } = review;
-        Self {
-            actor: Some(actor.into()),
-            digest: encode_digest(*digest),
-            comment: comment.clone(),
-        }
-    }
+fn authenticated_review_body(review: &AuthenticatedReview) -> impl Encode {
+    let AuthenticatedReview {
+        actor,
+        digest,
+        comment,
+        is_kubernetes_login,
+    } = review;
+    fields(move |out| {
+        out.actor(1, actor);
+        out.digest(2, *digest);
+        out.optional_text(3, comment.as_deref());
+        out.number(4, *is_kubernetes_login);
+    })
 }
 
 impl TryFrom<AuthenticatedReviewBody> for AuthenticatedReview {
@@ -163,28 +169,28 @@ impl TryFrom<AuthenticatedReviewBody> for AuthenticatedReview {
             actor: required(body.actor, "review.actor")?.try_into()?,
             digest: decode_digest(&body.digest, "review.digest")?,
             comment: body.comment,
+            is_kubernetes_login: body.is_kubernetes_login,
         })
     }
 }
 
-impl From<&ReviewRequest> for ReviewRequestBody {
-    fn from(command: &ReviewRequest) -> Self {
-        let ReviewRequest {
-            request_id,
-            review,
-            verdict,
-        } = command;
-        let (stamped, authenticated) = match review {
-            Review::Stamped(signed) => (Some(signed.as_ref().into()), None),
-            Review::Authenticated(review) => (None, Some(review.into())),
-        };
-        Self {
-            request_id: request_id.to_string(),
-            stamped,
-            authenticated,
-            verdict: verdict.as_ref().map(VerdictBody::from),
-        }
-    }
+pub(super) fn review_body(command: &ReviewRequest) -> impl Encode {
+    let ReviewRequest {
+        request_id,
+        review,
+        verdict,
+    } = command;
+    let (stamped, authenticated) = match review {
+        Review::Stamped(signed) => (Some(SignedReviewBody::from(&**signed)), None),
+        Review::Authenticated(review) => (None, Some(authenticated_review_body(review))),
+    };
+    let verdict = verdict.as_ref().map(verdict_body);
+    fields(move |out| {
+        out.text(1, request_id.as_str());
+        out.optional_message(2, stamped.as_ref());
+        out.optional_message(3, authenticated.as_ref());
+        out.optional_message(4, verdict.as_ref());
+    })
 }
 
 impl TryFrom<ReviewRequestBody> for ReviewRequest {
@@ -203,21 +209,19 @@ impl TryFrom<ReviewRequestBody> for ReviewRequest {
     }
 }
 
-impl From<&WithdrawRequest> for WithdrawRequestBody {
-    fn from(command: &WithdrawRequest) -> Self {
-        let WithdrawRequest { request_id, cause } = command;
-        let (by_requester, by_actor, object_deleted) = match cause {
-            WithdrawCause::ByRequester(review) => (Some(review.as_ref().into()), None, false),
-            WithdrawCause::ByActor(review) => (None, Some(review.into()), false),
-            WithdrawCause::ObjectDeleted => (None, None, true),
-        };
-        Self {
-            request_id: request_id.to_string(),
-            by_requester,
-            object_deleted,
-            by_actor,
-        }
-    }
+pub(super) fn withdrawal_body(command: &WithdrawRequest) -> impl Encode {
+    let WithdrawRequest { request_id, cause } = command;
+    let (by_requester, by_actor, object_deleted) = match cause {
+        WithdrawCause::ByRequester(review) => (Some(SignedReviewBody::from(&**review)), None, false),
+        WithdrawCause::ByActor(review) => (None, Some(authenticated_review_body(review)), false),
+        WithdrawCause::ObjectDeleted => (None, None, true),
+    };
+    fields(move |out| {
+        out.text(1, request_id.as_str());
+        out.optional_message(2, by_requester.as_ref());
+        out.number(3, object_deleted);
+        out.optional_message(4, by_actor.as_ref());
+    })
 }
 
 impl TryFrom<WithdrawRequestBody> for WithdrawRequest {

@@ -2,6 +2,7 @@
 
 use confman_core::entry::Expiry;
 use confman_core::entry::{ConfigEntry, EntryMeta, Version};
+use confman_core::ids::RequestId;
 use confman_core::value::{ConfigValue, Protection, ValueType};
 
 use super::document::decode_optional_json;
@@ -9,7 +10,8 @@ use super::field::{
     Tagged, decode_digest, decode_optional, decode_optional_digest, decode_repeated, decode_time, encode_digest,
     map_field_error, parse_id, parse_optional_id, required, tags,
 };
-use super::proto::{ConfigEntryBody, DocumentBody, ProtectionBody, ValueBody, VersionBody};
+use super::proto::{ConfigEntryBody, DocumentBody, PositionBody, ProtectionBody, ValueBody, VersionBody};
+use super::writer::{Encode, Writer, fields};
 use super::{CodecError, Kind, Record};
 
 tags!(ValueType, "value type": String = 1, Number = 2, Boolean = 3, Null = 4, Json = 5, Binary = 6, SecretRef = 7);
@@ -47,6 +49,22 @@ impl From<&ConfigValue> for ValueBody {
             canonical: value.canonical_bytes().to_vec().into(),
             protection: value.protection().map(Into::into),
         }
+    }
+}
+
+impl Writer<'_> {
+    /// Writes a `ValueBody`.
+    pub(super) fn value(&mut self, field: u32, value: Option<&ConfigValue>) {
+        let Some(value) = value else {
+            return;
+        };
+        let protection = value.protection().map(ProtectionBody::from);
+        let body = fields(|out| {
+            out.number(1, value.value_type().tag());
+            out.bytes(2, value.canonical_bytes());
+            out.optional_message(3, protection.as_ref());
+        });
+        self.message(field, &body);
     }
 }
 
@@ -104,7 +122,7 @@ impl Record for Version {
     const KIND: Kind = Kind::Version;
     type Body = VersionBody;
 
-    fn to_body(&self) -> VersionBody {
+    fn to_body(&self) -> impl Encode {
         let Self {
             namespace,
             key,
@@ -121,23 +139,23 @@ impl Record for Version {
             expiry,
             restores,
         } = self;
-        VersionBody {
-            namespace: namespace.to_string(),
-            key: key.to_string(),
-            number: *number,
-            value: value.as_ref().map(Into::into),
-            digest: digest.map(encode_digest),
-            published_at: published_at.as_millis(),
-            published_by: Some(published_by.into()),
-            request_id: request_id.as_ref().map(ToString::to_string),
-            approvers: approvers.iter().map(Into::into).collect(),
-            position: Some((*position).into()),
-            is_sensitive: *is_sensitive,
-            schema_revision: *schema_revision,
-            restores: *restores,
-            expires_at: expiry.map(|it| it.at.as_millis()),
-            returns_to: expiry.map_or(0, |it| it.returns_to),
-        }
+        fields(move |out| {
+            out.text(1, namespace.as_str());
+            out.text(2, key.as_str());
+            out.number(3, *number);
+            out.value(4, value.as_ref());
+            out.optional_digest(5, *digest);
+            out.time(6, *published_at);
+            out.principal(7, published_by);
+            out.optional_text(8, request_id.as_ref().map(RequestId::as_str));
+            out.principals(9, approvers.iter());
+            out.message(10, &PositionBody::from(*position));
+            out.number(11, *is_sensitive);
+            out.optional_number(12, *schema_revision);
+            out.optional_time(13, expiry.map(|it| it.at));
+            out.number(14, expiry.map_or(0, |it| it.returns_to));
+            out.optional_number(15, *restores);
+        })
     }
 
     fn from_body(body: VersionBody) -> Result<Self, CodecError> {

@@ -10,7 +10,7 @@ use confman_core::rollout::{Rollout, WithheldChange};
 
 use super::namespace::body_without_rollout;
 use super::proto::DocumentBody;
-use super::{encode, encode_body};
+use super::{Record as _, encode, encode_envelope};
 
 /// No member before it has this name, and inside a string its quotes would be escaped.
 const CHANGES_MEMBER: &str = "\"changes\":[";
@@ -29,7 +29,15 @@ impl InheritedChanges {
         };
         let mut body = body_without_rollout(namespace);
         body.rollout = Some(DocumentBody { json });
-        encode_body(namespace, &body)
+
+        let mut bytes = Vec::new();
+        encode_envelope(
+            ConfigNamespace::KIND,
+            namespace.min_cluster_version(),
+            &body,
+            &mut bytes,
+        );
+        bytes
     }
 
     /// Returns `None` if the ledger has no inherited change.
@@ -77,7 +85,7 @@ impl InheritedChanges {
 mod tests {
     use std::sync::Arc;
 
-    use confman_core::rollout::HeldState;
+    use confman_core::rollout::ChangeState;
     use confman_store_samples as samples;
 
     use super::*;
@@ -86,9 +94,9 @@ mod tests {
     fn siblings_share_encoded_changes_and_keep_their_bytes() {
         let mut inherited = InheritedChanges::default();
         for (index, state) in [
-            (20, HeldState::Queued),
-            (21, HeldState::Queued),
-            (22, HeldState::Paused),
+            (20, ChangeState::Queued),
+            (21, ChangeState::Queued),
+            (22, ChangeState::Paused),
         ] {
             let mut namespace = samples::namespace_with_rollout();
             let own = WithheldChange::new(namespace.path.clone(), index);

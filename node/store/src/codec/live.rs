@@ -1,13 +1,12 @@
 //! The row that stores a key's live value, and variants of that row that avoid encoding or decoding the value.
 
-use bytes::Bytes;
+use confman_core::cluster::FIRST_VERSION;
 use confman_core::entry::{Version, VersionHead};
 
 use super::field::{decode_optional_digest, encode_digest, required};
-use super::proto::{
-    InlineLiveRowBody, LiveRowBody, LiveRowExpiryBody, LiveRowHeadBody, VersionExpiryBody, VersionHeadBody,
-};
-use super::{CodecError, HEADER_BYTES, Kind, Record};
+use super::proto::{LiveRowBody, LiveRowExpiryBody, LiveRowHeadBody, VersionExpiryBody, VersionHeadBody};
+use super::writer::{Encode, fields};
+use super::{CodecError, HEADER_BYTES, Kind, Record, encode_envelope};
 
 /// The row for a key's live value: the version itself, or only the version number if the value is large.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,17 +21,11 @@ impl Record for LiveRow {
     const KIND: Kind = Kind::LiveRow;
     type Body = LiveRowBody;
 
-    fn to_body(&self) -> LiveRowBody {
-        match self {
-            Self::Inline(version) => LiveRowBody {
-                inline: Some(version.to_body()),
-                stored: None,
-            },
-            Self::Stored(number) => LiveRowBody {
-                inline: None,
-                stored: Some(*number),
-            },
-        }
+    fn to_body(&self) -> impl Encode {
+        fields(move |out| match self {
+            Self::Inline(version) => out.message(1, &version.to_body()),
+            Self::Stored(number) => out.optional_number(2, Some(*number)),
+        })
     }
 
     fn from_body(body: LiveRowBody) -> Result<Self, CodecError> {
@@ -43,29 +36,12 @@ impl Record for LiveRow {
     }
 }
 
-/// A [`LiveRow::Inline`] built from an already encoded version, to avoid encoding it a second time.
-pub(crate) struct InlineLiveRow(Bytes);
-
-impl InlineLiveRow {
-    /// Wraps the bytes of an encoded [`Version`], dropping its envelope.
-    pub(crate) fn from_encoded_version(version: &[u8]) -> Self {
-        Self(Bytes::copy_from_slice(version.get(HEADER_BYTES..).unwrap_or_default()))
-    }
-}
-
-impl Record for InlineLiveRow {
-    const KIND: Kind = Kind::LiveRow;
-    type Body = InlineLiveRowBody;
-
-    fn to_body(&self) -> InlineLiveRowBody {
-        InlineLiveRowBody {
-            inline: Some(self.0.clone()),
-        }
-    }
-
-    fn from_body(body: InlineLiveRowBody) -> Result<Self, CodecError> {
-        Ok(Self(required(body.inline, "live.inline")?))
-    }
+/// Encodes a [`LiveRow::Inline`] from an already encoded [`Version`]. Protobuf encodes a nested message like bytes.
+pub(crate) fn encode_inline_live_row(version: &[u8]) -> Vec<u8> {
+    let body = fields(|out| out.optional_bytes(1, version.get(HEADER_BYTES..)));
+    let mut bytes = Vec::new();
+    encode_envelope(Kind::LiveRow, FIRST_VERSION, &body, &mut bytes);
+    bytes
 }
 
 impl Record for VersionHead {
@@ -167,7 +143,7 @@ mod tests {
     #[test]
     fn inline_row_from_bytes_matches_normal_encoding() {
         let version = samples::version("/a", "key", 7, "value");
-        let row = encode(&InlineLiveRow::from_encoded_version(&encode(&version)));
+        let row = encode_inline_live_row(&encode(&version));
         assert_eq!(row, encode(&LiveRow::Inline(Box::new(version))));
     }
 

@@ -5,7 +5,7 @@ use confman_core::cluster_version::BindingVersion;
 use confman_core::ids::{NamespacePath, Period, Timestamp};
 use confman_core::namespace::{
     Channels, Claim, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, OmittedFields, PublishMode,
-    RollbackMode, WarningMode, Workflow,
+    RoleClock, RollbackMode, WarningMode, Workflow,
 };
 use confman_core::rollout_settings::RolloutSettingsCache;
 
@@ -142,7 +142,9 @@ impl From<&Governance> for GovernanceBody {
         let Governance {
             owner,
             inherit,
+            inherit_roles,
             roles,
+            temporary_roles,
             workflow,
             review_rules,
             schema,
@@ -157,7 +159,9 @@ impl From<&Governance> for GovernanceBody {
         Self {
             owner: owner.clone(),
             inherit: *inherit,
+            own_roles: !*inherit_roles,
             roles: roles.collect(),
+            temporary_roles: (!temporary_roles.is_empty()).then(|| DocumentBody::from_value(temporary_roles)),
             workflow: workflow.map(Into::into),
             review_rules: (!review_rules.is_empty()).then(|| DocumentBody::from_value(review_rules)),
             schema: schema.as_ref().map(DocumentBody::from_value),
@@ -178,7 +182,10 @@ impl TryFrom<GovernanceBody> for Governance {
         Ok(Self {
             owner: body.owner,
             inherit: body.inherit,
+            inherit_roles: !body.own_roles,
             roles: roles.collect::<Result<_, CodecError>>()?,
+            temporary_roles: decode_optional_json(body.temporary_roles.as_ref(), "governance.temporaryRoles")?
+                .unwrap_or_default(),
             workflow: decode_optional(body.workflow)?,
             review_rules: decode_optional_json(body.review_rules.as_ref(), "governance.reviewRules")?
                 .unwrap_or_default(),
@@ -242,6 +249,7 @@ pub(super) fn body_without_rollout(namespace: &ConfigNamespace) -> ConfigNamespa
         schema_bound_at,
         created_over_keys,
         released,
+        role_clock: _,
     } = namespace;
     ConfigNamespaceBody {
         path: path.to_string(),
@@ -296,6 +304,7 @@ impl Record for ConfigNamespace {
             created_over_keys: body.created_over_keys,
             released: decode_optional_json(body.released.as_ref(), "namespace.released")?.map(std::sync::Arc::new),
             rollout: decode_optional_json(body.rollout.as_ref(), "namespace.rollout")?.map(std::sync::Arc::new),
+            role_clock: RoleClock::Unset,
         })
     }
 }

@@ -6,6 +6,7 @@ use confman_core::principal::{Actor, Principal, PrincipalKind};
 use super::CodecError;
 use super::field::{Tagged, decode_repeated, required, tags};
 use super::proto::{ActorBody, PrincipalBody};
+use super::writer::{Writer, fields};
 
 tags!(PrincipalKind, "principal kind": User = 1, Group = 2, ServiceAccount = 3, ApiKey = 4);
 tags!(Role, "role": Viewer = 1, Editor = 2, Publisher = 3, Admin = 4, SecretReader = 5);
@@ -15,9 +16,40 @@ impl From<&Principal> for PrincipalBody {
         let Principal { kind, realm, name } = principal;
         Self {
             kind: kind.tag(),
-            realm: realm.clone(),
-            name: name.clone(),
+            realm: realm.as_str().to_owned(),
+            name: name.as_str().to_owned(),
         }
+    }
+}
+
+impl Writer<'_> {
+    /// Writes a `PrincipalBody`.
+    pub(super) fn principal(&mut self, field: u32, principal: &Principal) {
+        let Principal { kind, realm, name } = principal;
+        let body = fields(|out| {
+            out.number(1, kind.tag());
+            out.text(2, realm);
+            out.text(3, name);
+        });
+        self.message(field, &body);
+    }
+
+    /// Writes a repeated or an optional `PrincipalBody`.
+    pub(super) fn principals<'p>(&mut self, field: u32, principals: impl Iterator<Item = &'p Principal>) {
+        for principal in principals {
+            self.principal(field, principal);
+        }
+    }
+
+    /// Writes an `ActorBody`.
+    pub(super) fn actor(&mut self, field: u32, actor: &Actor) {
+        let Actor { principal, groups, ip } = actor;
+        let body = fields(|out| {
+            out.principal(1, principal);
+            out.principals(2, groups.iter());
+            out.optional_text(3, ip.as_deref());
+        });
+        self.message(field, &body);
     }
 }
 
@@ -27,20 +59,9 @@ impl TryFrom<PrincipalBody> for Principal {
         let PrincipalBody { kind, realm, name } = body;
         Ok(Self {
             kind: PrincipalKind::from_tag(kind)?,
-            realm,
-            name,
+            realm: realm.into(),
+            name: name.into(),
         })
-    }
-}
-
-impl From<&Actor> for ActorBody {
-    fn from(actor: &Actor) -> Self {
-        let Actor { principal, groups, ip } = actor;
-        Self {
-            principal: Some(principal.into()),
-            groups: groups.iter().map(Into::into).collect(),
-            ip: ip.clone(),
-        }
     }
 }
 
@@ -51,7 +72,7 @@ impl TryFrom<ActorBody> for Actor {
         Ok(Self {
             principal: required(principal, "actor.principal")?.try_into()?,
             groups: decode_repeated(groups)?,
-            ip,
+            ip: ip.map(Into::into),
         })
     }
 }

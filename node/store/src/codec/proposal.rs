@@ -4,9 +4,12 @@ use bytes::Bytes;
 use confman_core::idempotency::Idempotency;
 use confman_core::proposal::{Command, Proposal, RegisterStampKey};
 
-use super::field::{decode_optional_digest, decode_time, encode_digest, unknown_variant_error};
+use super::command::{review_body, submit_body, withdrawal_body};
+use super::field::{decode_optional_digest, decode_time, unknown_variant_error};
 use super::proto::proposal_body::Command as CommandBody;
 use super::proto::{DocumentBody, ProposalBody};
+use super::put_entry::put_entry_body;
+use super::writer::{Encode, Writer, fields};
 use super::{CodecError, Kind, Record, check_envelope, decode, encode};
 use crate::model::EncodedProposal;
 
@@ -38,20 +41,25 @@ impl Record for Proposal {
     const KIND: Kind = Kind::Proposal;
     type Body = ProposalBody;
 
-    fn to_body(&self) -> ProposalBody {
+    fn to_body(&self) -> impl Encode {
         let Self {
             proposed_at,
             trace_id,
             idempotency,
             command,
         } = self;
-        ProposalBody {
-            proposed_at: proposed_at.as_millis(),
-            trace_id: trace_id.clone(),
-            idempotency_key: idempotency.map(|idempotency| encode_digest(idempotency.key)),
-            fingerprint: idempotency.map(|idempotency| encode_digest(idempotency.fingerprint)),
-            command: Some(command.into()),
-        }
+        let command = prepare_command(command);
+        fields(move |out| {
+            out.time(1, *proposed_at);
+            out.optional_text(2, trace_id.as_deref());
+            out.optional_digest(3, idempotency.map(|idempotency| idempotency.key));
+            out.optional_digest(4, idempotency.map(|idempotency| idempotency.fingerprint));
+            match (&command, out) {
+                (PreparedCommand::Direct(field, body), out) => out.message(*field, &**body),
+                (PreparedCommand::Generated(body), Writer::Measure(length)) => *length += body.encoded_len(),
+                (PreparedCommand::Generated(body), Writer::Append(bytes)) => body.encode(&mut **bytes),
+            }
+        })
     }
 
     fn from_body(body: ProposalBody) -> Result<Self, CodecError> {
@@ -65,7 +73,7 @@ impl Record for Proposal {
             .map(|(key, fingerprint)| Idempotency { key, fingerprint });
         Ok(Self {
             proposed_at: decode_time(body.proposed_at),
-            trace_id: body.trace_id,
+            trace_id: body.trace_id.map(Into::into),
             idempotency,
             command: command.try_into()?,
         })
@@ -80,65 +88,78 @@ impl Record for Proposal {
     }
 }
 
-impl From<&Command> for CommandBody {
-    fn from(command: &Command) -> Self {
-        match command {
-            Command::InitialiseCluster(command) => Self::InitialiseCluster(command.into()),
-            Command::RegisterStampKey(RegisterStampKey { key }) => Self::RegisterStampKey(key.into()),
-            Command::DeclareNamespace(command) => Self::DeclareNamespace(Box::new(command.into())),
-            Command::ReleaseNamespace(command) => Self::ReleaseNamespace(command.into()),
-            Command::SubmitRequest(command) => Self::SubmitRequest(Box::new(command.into())),
-            Command::ApproveRequest(command) => Self::ApproveRequest(command.into()),
-            Command::RejectRequest(command) => Self::RejectRequest(command.into()),
-            Command::WithdrawRequest(command) => Self::WithdrawRequest(command.into()),
-            Command::PutEntry(command) => Self::PutEntry(Box::new(command.into())),
-            Command::DeleteEntry(command) => Self::DeleteEntry(DocumentBody::from_value(command)),
-            Command::PutDraft(command) => Self::PutDraft(DocumentBody::from_value(command)),
-            Command::DeleteDraft(command) => Self::DeleteDraft(DocumentBody::from_value(command)),
-            Command::AddComment(command) => Self::AddComment(DocumentBody::from_value(command)),
-            Command::MoveRollout(command) => Self::MoveRollout(DocumentBody::from_value(command)),
-            Command::DecideRollout(command) => Self::DecideRollout(DocumentBody::from_value(command)),
-            Command::ActivateStandby(command) => Self::ActivateStandby(DocumentBody::from_value(command)),
-            Command::RequestErasure(command) => Self::RequestErasure(DocumentBody::from_value(command)),
-            Command::DecideErasure(command) => Self::DecideErasure(DocumentBody::from_value(command)),
-            Command::StartReencryption(command) => Self::StartReencryption(DocumentBody::from_value(command)),
-            Command::SweepRows(command) => Self::SweepRows(DocumentBody::from_value(command)),
-            Command::FinishSweep(command) => Self::FinishSweep(DocumentBody::from_value(command)),
-            Command::PublishDeploy(command) => Self::PublishDeploy(DocumentBody::from_value(command)),
-            Command::RecordManagedKeys(command) => Self::RecordManagedKeys(DocumentBody::from_value(command)),
-            Command::WithdrawDeploy(command) => Self::WithdrawDeploy(DocumentBody::from_value(command)),
-            Command::UndoWrite(command) => Self::UndoWrite(DocumentBody::from_value(command)),
-            Command::DismissApproval(command) => Self::DismissApproval(DocumentBody::from_value(command)),
-            Command::RecoverAdmins(command) => Self::RecoverAdmins(DocumentBody::from_value(command)),
-            Command::OpenRequest(command) => Self::OpenRequest(DocumentBody::from_value(command)),
-            Command::RollBackEntry(command) => Self::RollBackEntry(DocumentBody::from_value(command)),
-            Command::PutNamespace(command) => Self::PutNamespace(DocumentBody::from_value(command)),
-            Command::DeleteNamespace(command) => Self::DeleteNamespace(DocumentBody::from_value(command)),
-            Command::DescribeEntry(command) => Self::DescribeEntry(DocumentBody::from_value(command)),
-            Command::PutSchema(command) => Self::PutSchema(DocumentBody::from_value(command)),
-            Command::DeleteSchema(command) => Self::DeleteSchema(DocumentBody::from_value(command)),
-            Command::SetIdentity(command) => Self::SetIdentity(DocumentBody::from_value(command)),
-            Command::RetireStampKey(command) => Self::RetireStampKey(DocumentBody::from_value(command)),
-            Command::ResetTime(command) => Self::ResetTime(DocumentBody::from_value(command)),
-            Command::AddStampKey(command) => Self::AddStampKey(DocumentBody::from_value(command)),
-            Command::IssueApiKey(command) => Self::IssueApiKey(DocumentBody::from_value(command)),
-            Command::RevokeApiKey(command) => Self::RevokeApiKey(DocumentBody::from_value(command)),
-            Command::RecordDelivery(command) => Self::RecordDelivery(DocumentBody::from_value(command)),
-            Command::PublishApproved(command) => Self::PublishApproved(command.into()),
-            Command::NoteRotation(command) => Self::NoteRotation(DocumentBody::from_value(command)),
-            Command::RecoverCluster(command) => Self::RecoverCluster(DocumentBody::from_value(command)),
-            Command::CompareReplicas(command) => Self::CompareReplicas(DocumentBody::from_value(command)),
-            Command::RaiseClusterVersion(command) => Self::RaiseClusterVersion(DocumentBody::from_value(command)),
-            Command::GovernCluster(command) => Self::GovernCluster(DocumentBody::from_value(command)),
-            Command::PublishWaiting(command) => Self::PublishHeld(DocumentBody::from_value(command)),
-            Command::VerifyPullRequests(command) => Self::VerifyPullRequests(DocumentBody::from_value(command)),
-            Command::ReportPullRequestCheck(command) => Self::ReportPullRequestCheck(DocumentBody::from_value(command)),
-            Command::UndoRequest(command) => Self::UndoRequest(command.into()),
-            Command::UndoRollout(command) => Self::UndoRollout(DocumentBody::from_value(command)),
-            #[cfg(feature = "next-version")]
-            Command::NextPutEntry(command) => Self::NextPutEntry(Box::new(command.into())),
-        }
-    }
+/// A command that is ready to be written.
+#[allow(clippy::large_enum_variant, reason = "short-lived")]
+enum PreparedCommand<'c> {
+    Generated(CommandBody),
+    /// The number of the command's field in `ProposalBody`, and its body.
+    Direct(u32, Box<dyn Encode + 'c>),
+}
+
+fn direct<'c>(field: u32, body: impl Encode + 'c) -> PreparedCommand<'c> {
+    PreparedCommand::Direct(field, Box::new(body))
+}
+
+fn prepare_command(command: &Command) -> PreparedCommand<'_> {
+    use CommandBody as Body;
+
+    PreparedCommand::Generated(match command {
+        Command::InitialiseCluster(command) => Body::InitialiseCluster(command.into()),
+        Command::RegisterStampKey(RegisterStampKey { key }) => Body::RegisterStampKey(key.into()),
+        Command::DeclareNamespace(command) => Body::DeclareNamespace(Box::new(command.into())),
+        Command::ReleaseNamespace(command) => Body::ReleaseNamespace(command.into()),
+        Command::SubmitRequest(command) => return direct(20, submit_body(command)),
+        Command::ApproveRequest(command) => return direct(21, review_body(command)),
+        Command::RejectRequest(command) => return direct(22, review_body(command)),
+        Command::WithdrawRequest(command) => return direct(23, withdrawal_body(command)),
+        Command::PutEntry(command) => return direct(24, put_entry_body(command)),
+        Command::DeleteEntry(command) => Body::DeleteEntry(DocumentBody::from_value(command)),
+        Command::PutDraft(command) => Body::PutDraft(DocumentBody::from_value(command)),
+        Command::DeleteDraft(command) => Body::DeleteDraft(DocumentBody::from_value(command)),
+        Command::AddComment(command) => Body::AddComment(DocumentBody::from_value(command)),
+        Command::MoveRollout(command) => Body::MoveRollout(DocumentBody::from_value(command)),
+        Command::DecideRollout(command) => Body::DecideRollout(DocumentBody::from_value(command)),
+        Command::ActivateStandby(command) => Body::ActivateStandby(DocumentBody::from_value(command)),
+        Command::RequestErasure(command) => Body::RequestErasure(DocumentBody::from_value(command)),
+        Command::DecideErasure(command) => Body::DecideErasure(DocumentBody::from_value(command)),
+        Command::StartReencryption(command) => Body::StartReencryption(DocumentBody::from_value(command)),
+        Command::SweepRows(command) => Body::SweepRows(DocumentBody::from_value(command)),
+        Command::FinishSweep(command) => Body::FinishSweep(DocumentBody::from_value(command)),
+        Command::PublishDeploy(command) => Body::PublishDeploy(DocumentBody::from_value(command)),
+        Command::RecordManualChange(command) => Body::RecordManualChange(DocumentBody::from_value(command)),
+        Command::RecordManagedKeys(command) => Body::RecordManagedKeys(DocumentBody::from_value(command)),
+        Command::WithdrawDeploy(command) => Body::WithdrawDeploy(DocumentBody::from_value(command)),
+        Command::UndoWrite(command) => Body::UndoWrite(DocumentBody::from_value(command)),
+        Command::DismissApproval(command) => Body::DismissApproval(DocumentBody::from_value(command)),
+        Command::RecoverAdmins(command) => Body::RecoverAdmins(DocumentBody::from_value(command)),
+        Command::OpenRequest(command) => Body::OpenRequest(DocumentBody::from_value(command)),
+        Command::RollBackEntry(command) => Body::RollBackEntry(DocumentBody::from_value(command)),
+        Command::PutNamespace(command) => Body::PutNamespace(DocumentBody::from_value(command)),
+        Command::DeleteNamespace(command) => Body::DeleteNamespace(DocumentBody::from_value(command)),
+        Command::DescribeEntry(command) => Body::DescribeEntry(DocumentBody::from_value(command)),
+        Command::PutSchema(command) => Body::PutSchema(DocumentBody::from_value(command)),
+        Command::DeleteSchema(command) => Body::DeleteSchema(DocumentBody::from_value(command)),
+        Command::SetIdentity(command) => Body::SetIdentity(DocumentBody::from_value(command)),
+        Command::RetireStampKey(command) => Body::RetireStampKey(DocumentBody::from_value(command)),
+        Command::ResetTime(command) => Body::ResetTime(DocumentBody::from_value(command)),
+        Command::AddStampKey(command) => Body::AddStampKey(DocumentBody::from_value(command)),
+        Command::IssueApiKey(command) => Body::IssueApiKey(DocumentBody::from_value(command)),
+        Command::RevokeApiKey(command) => Body::RevokeApiKey(DocumentBody::from_value(command)),
+        Command::RecordDelivery(command) => Body::RecordDelivery(DocumentBody::from_value(command)),
+        Command::PublishApproved(command) => return direct(38, review_body(command)),
+        Command::NoteRotation(command) => Body::NoteRotation(DocumentBody::from_value(command)),
+        Command::RecoverCluster(command) => Body::RecoverCluster(DocumentBody::from_value(command)),
+        Command::CompareReplicas(command) => Body::CompareReplicas(DocumentBody::from_value(command)),
+        Command::RaiseClusterVersion(command) => Body::RaiseClusterVersion(DocumentBody::from_value(command)),
+        Command::GovernCluster(command) => Body::GovernCluster(DocumentBody::from_value(command)),
+        Command::PublishWaiting(command) => Body::PublishHeld(DocumentBody::from_value(command)),
+        Command::VerifyPullRequests(command) => Body::VerifyPullRequests(DocumentBody::from_value(command)),
+        Command::ReportPullRequestCheck(command) => Body::ReportPullRequestCheck(DocumentBody::from_value(command)),
+        Command::UndoRequest(command) => return direct(47, review_body(command)),
+        Command::UndoRollout(command) => Body::UndoRollout(DocumentBody::from_value(command)),
+        #[cfg(feature = "next-version")]
+        Command::NextPutEntry(command) => return direct(1000, put_entry_body(command)),
+    })
 }
 
 impl TryFrom<CommandBody> for Command {
@@ -167,6 +188,7 @@ impl TryFrom<CommandBody> for Command {
             CommandBody::SweepRows(body) => Self::SweepRows(body.read("command.sweepRows")?),
             CommandBody::FinishSweep(body) => Self::FinishSweep(body.read("command.finishSweep")?),
             CommandBody::PublishDeploy(body) => Self::PublishDeploy(body.read("command.publishDeploy")?),
+            CommandBody::RecordManualChange(body) => Self::RecordManualChange(body.read("command.recordManualChange")?),
             CommandBody::RecordManagedKeys(body) => Self::RecordManagedKeys(body.read("command.recordManagedKeys")?),
             CommandBody::WithdrawDeploy(body) => Self::WithdrawDeploy(body.read("command.withdrawDeploy")?),
             CommandBody::UndoWrite(body) => Self::UndoWrite(body.read("command.undoWrite")?),

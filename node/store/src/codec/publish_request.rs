@@ -12,9 +12,10 @@ use super::field::{
     encode_digest, parse_id, parse_optional_id, required, tags,
 };
 use super::proto::{
-    AppliedSpecBody, DocumentBody, KeyChangeBody, KeyStateBody, PublishRequestBody, RequestObjectBody, RequestSpecBody,
-    StepBody, TermsBody,
+    AppliedSpecBody, DocumentBody, KeyChangeBody, KeyStateBody, PositionBody, PublishRequestBody, RequestObjectBody,
+    RequestSpecBody, StepBody, TermsBody,
 };
+use super::writer::{Encode, fields};
 use super::{CodecError, Kind, Record};
 
 tags!(Operation, "operation": Put = 1, Delete = 2, Rollback = 3, Govern = 4; Unknown);
@@ -64,41 +65,46 @@ impl TermsBody {
     }
 }
 
-impl From<&RequestSpec> for RequestSpecBody {
-    fn from(spec: &RequestSpec) -> Self {
-        let RequestSpec {
-            namespace_ref,
-            key,
-            operation,
-            value,
-            expected_version,
-            reason,
-            on_behalf_of,
-            to_version,
-            draft,
-            more,
-            options,
-            expected_revision,
-            amends,
-            reverts,
-        } = spec;
-        Self {
-            namespace_ref: namespace_ref.clone(),
-            key: key.to_string(),
-            operation: operation.tag(),
-            value: value.as_ref().map(Into::into),
-            expected_version: *expected_version,
-            reason: reason.clone(),
-            on_behalf_of: on_behalf_of.iter().cloned().collect(),
-            to_version: *to_version,
-            draft: draft.map(encode_digest),
-            more: more.iter().map(Into::into).collect(),
-            terms: TermsBody::from_options(*options),
-            expected_revision: *expected_revision,
-            amends: amends.as_ref().map(ToString::to_string),
-            reverts: reverts.as_ref().map(ToString::to_string),
+pub(super) fn spec_body(spec: &RequestSpec) -> impl Encode {
+    let RequestSpec {
+        namespace_ref,
+        key,
+        operation,
+        value,
+        expected_version,
+        reason,
+        on_behalf_of,
+        to_version,
+        draft,
+        more,
+        options,
+        expected_revision,
+        amends,
+        reverts,
+    } = spec;
+    let more: Vec<KeyChangeBody> = more.iter().map(Into::into).collect();
+    let terms = TermsBody::from_options(*options);
+
+    fields(move |out| {
+        out.text(1, namespace_ref);
+        out.text(2, key.as_str());
+        out.number(3, operation.tag());
+        out.value(4, value.as_ref());
+        out.optional_number(5, *expected_version);
+        out.optional_text(6, reason.as_deref());
+        for subject in on_behalf_of {
+            out.optional_text(7, Some(subject.as_str()));
         }
-    }
+        out.optional_number(8, *to_version);
+        out.optional_digest(9, *draft);
+        for change in &more {
+            out.message(10, change);
+        }
+        out.optional_message(11, terms.as_ref());
+        out.optional_number(12, *expected_revision);
+        out.optional_text(13, amends.as_ref().map(RequestId::as_str));
+        out.optional_text(14, reverts.as_ref().map(RequestId::as_str));
+    })
 }
 
 impl TryFrom<RequestSpecBody> for RequestSpec {
@@ -190,33 +196,31 @@ impl TryFrom<KeyStateBody> for KeyState {
     }
 }
 
-impl From<&Step> for StepBody {
-    fn from(step: &Step) -> Self {
-        let Step {
-            kind,
-            actor,
-            login,
-            groups,
-            at,
-            position,
-            comment,
-            dismissed_at,
-            is_by_machine,
-            key_issuers,
-        } = step;
-        Self {
-            kind: kind.tag(),
-            actor: Some(actor.into()),
-            at: at.as_millis(),
-            position: Some((*position).into()),
-            comment: comment.clone(),
-            groups: groups.iter().map(Into::into).collect(),
-            login: login.as_ref().map(Into::into),
-            dismissed_at: dismissed_at.map(Timestamp::as_millis),
-            is_by_machine: *is_by_machine,
-            key_issuers: key_issuers.iter().map(Into::into).collect(),
-        }
-    }
+fn step_body(step: &Step) -> impl Encode {
+    let Step {
+        kind,
+        actor,
+        login,
+        groups,
+        at,
+        position,
+        comment,
+        dismissed_at,
+        is_by_machine,
+        key_issuers,
+    } = step;
+    fields(move |out| {
+        out.number(1, kind.tag());
+        out.principal(2, actor);
+        out.time(3, *at);
+        out.message(4, &PositionBody::from(*position));
+        out.optional_text(5, comment.as_deref());
+        out.principals(6, groups.iter());
+        out.principals(7, login.iter());
+        out.optional_time(8, *dismissed_at);
+        out.number(9, *is_by_machine);
+        out.principals(10, key_issuers.iter());
+    })
 }
 
 impl TryFrom<StepBody> for Step {
@@ -266,7 +270,7 @@ impl Record for PublishRequest {
     const KIND: Kind = Kind::PublishRequest;
     type Body = PublishRequestBody;
 
-    fn to_body(&self) -> PublishRequestBody {
+    fn to_body(&self) -> impl Encode {
         let Self {
             id,
             object,
@@ -288,7 +292,7 @@ impl Record for PublishRequest {
             waits_for_publisher,
             key_states,
             options,
-            is_held,
+            is_delayed,
             undone,
             inheritance,
             requirements,
@@ -297,39 +301,51 @@ impl Record for PublishRequest {
         } = self;
 
         let (spec, governance) = match subject {
-            Subject::Key(spec) => (Some(spec.into()), None),
+            Subject::Key(spec) => (Some(spec_body(spec)), None),
             Subject::Governance(change) => (None, Some(DocumentBody::from_value(change.as_ref()))),
         };
+        let object = object.as_ref().map(RequestObjectBody::from);
+        let key_states: Vec<KeyStateBody> = key_states.iter().map(Into::into).collect();
+        let terms = TermsBody::from_options(*options);
+        let undone = undone.as_ref().map(DocumentBody::from_value);
+        let inheritance = inheritance.as_ref().map(DocumentBody::from_value);
+        let requirements = (!requirements.is_empty()).then(|| DocumentBody::from_value(requirements));
+        let pull_request_check = pull_request_check.as_ref().map(DocumentBody::from_value);
+        let temporary = temporary.as_ref().map(DocumentBody::from_value);
 
-        PublishRequestBody {
-            id: id.to_string(),
-            object: object.as_ref().map(Into::into),
-            namespace: namespace.to_string(),
-            spec,
-            spec_digest: encode_digest(*spec_digest),
-            digest: encode_digest(*digest),
-            base_version: *base_version,
-            requested_by: Some(requested_by.into()),
-            required_approvals: (*required_approvals).into(),
-            state: state.tag(),
-            steps: steps.iter().map(Into::into).collect(),
-            published_version: *published_version,
-            governance,
-            contributors: contributors.iter().map(Into::into).collect(),
-            resubmits: resubmits.as_ref().map(ToString::to_string),
-            revised_by: revised_by.as_ref().map(ToString::to_string),
-            is_sensitive: *is_sensitive,
-            value: value.as_ref().map(Into::into),
-            waits_for_publisher: *waits_for_publisher,
-            key_states: key_states.iter().map(Into::into).collect(),
-            terms: TermsBody::from_options(*options),
-            is_held: *is_held,
-            undone: undone.as_ref().map(DocumentBody::from_value),
-            inheritance: inheritance.as_ref().map(DocumentBody::from_value),
-            requirements: (!requirements.is_empty()).then(|| DocumentBody::from_value(requirements)),
-            temporary: temporary.as_ref().map(DocumentBody::from_value),
-            pull_request_check: pull_request_check.as_ref().map(DocumentBody::from_value),
-        }
+        fields(move |out| {
+            out.text(1, id.as_str());
+            out.optional_message(2, object.as_ref());
+            out.text(4, namespace.as_str());
+            out.optional_message(5, spec.as_ref());
+            out.digest(6, *spec_digest);
+            out.digest(7, *digest);
+            out.number(8, *base_version);
+            out.principal(10, requested_by);
+            out.number(11, *required_approvals);
+            out.number(12, state.tag());
+            for step in steps {
+                out.message(13, &step_body(step));
+            }
+            out.optional_number(14, *published_version);
+            out.optional_message(15, governance.as_ref());
+            out.principals(16, contributors.iter());
+            out.optional_text(17, resubmits.as_ref().map(RequestId::as_str));
+            out.number(18, *is_sensitive);
+            out.value(19, value.as_ref());
+            out.number(20, *waits_for_publisher);
+            for key_state in &key_states {
+                out.message(21, key_state);
+            }
+            out.optional_message(22, terms.as_ref());
+            out.number(23, *is_delayed);
+            out.optional_message(24, undone.as_ref());
+            out.optional_message(25, inheritance.as_ref());
+            out.optional_message(26, requirements.as_ref());
+            out.optional_message(27, pull_request_check.as_ref());
+            out.optional_message(28, temporary.as_ref());
+            out.optional_text(29, revised_by.as_ref().map(RequestId::as_str));
+        })
     }
 
     fn from_body(body: PublishRequestBody) -> Result<Self, CodecError> {
@@ -360,7 +376,7 @@ impl Record for PublishRequest {
             waits_for_publisher: body.waits_for_publisher,
             key_states: decode_repeated(body.key_states)?,
             options: TermsBody::decode_options(body.terms)?,
-            is_held: body.is_held,
+            is_delayed: body.is_held,
             undone: decode_optional_json(body.undone.as_ref(), "request.undone")?,
             inheritance: decode_optional_json(body.inheritance.as_ref(), "request.inheritance")?,
             requirements: decode_optional_json(body.requirements.as_ref(), "request.requirements")?.unwrap_or_default(),

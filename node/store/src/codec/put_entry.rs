@@ -3,40 +3,41 @@
 use confman_core::proposal::{Precondition, PutEntry};
 
 use super::CodecError;
-use super::field::{decode_optional, decode_optional_digest, encode_digest, parse_id, required, unknown_variant_error};
-use super::proto::{PutEntryBody, VerdictBody};
+use super::field::{decode_optional, decode_optional_digest, parse_id, required, unknown_variant_error};
+use super::proto::PutEntryBody;
+use super::verdict::verdict_body;
+use super::writer::{Encode, fields};
 
 const EXPECT_ANY: u32 = 1;
 const EXPECT_PRESENT: u32 = 2;
 const EXPECT_ABSENT: u32 = 3;
 const EXPECT_DIGEST: u32 = 4;
 
-impl From<&PutEntry> for PutEntryBody {
-    fn from(command: &PutEntry) -> Self {
-        let PutEntry {
-            actor,
-            namespace,
-            key,
-            value,
-            expected,
-            verdict,
-        } = command;
-        let (expected, expected_digest) = match expected {
-            Precondition::Any => (EXPECT_ANY, None),
-            Precondition::Present => (EXPECT_PRESENT, None),
-            Precondition::Absent => (EXPECT_ABSENT, None),
-            Precondition::Digest(digest) => (EXPECT_DIGEST, Some(encode_digest(*digest))),
-        };
-        Self {
-            actor: Some(actor.into()),
-            namespace: namespace.to_string(),
-            key: key.to_string(),
-            value: Some(value.into()),
-            expected_digest,
-            expected,
-            verdict: verdict.as_ref().map(VerdictBody::from),
-        }
-    }
+pub(super) fn put_entry_body(command: &PutEntry) -> impl Encode {
+    let PutEntry {
+        actor,
+        namespace,
+        key,
+        value,
+        expected,
+        verdict,
+    } = command;
+    let (expected, expected_digest) = match expected {
+        Precondition::Any => (EXPECT_ANY, None),
+        Precondition::Present => (EXPECT_PRESENT, None),
+        Precondition::Absent => (EXPECT_ABSENT, None),
+        Precondition::Digest(digest) => (EXPECT_DIGEST, Some(*digest)),
+    };
+    let verdict = verdict.as_ref().map(verdict_body);
+    fields(move |out| {
+        out.actor(1, actor);
+        out.text(2, namespace.as_str());
+        out.text(3, key.as_str());
+        out.value(4, Some(value));
+        out.optional_digest(5, expected_digest);
+        out.number(6, expected);
+        out.optional_message(7, verdict.as_ref());
+    })
 }
 
 impl TryFrom<PutEntryBody> for PutEntry {

@@ -5,9 +5,11 @@ use confman_core::comment::Comment;
 use confman_core::entry::Draft;
 use confman_core::idempotency::IdempotencyRecord;
 use confman_core::managed_keys::ManagedKeys;
+use confman_core::rollout::WithheldChange;
 use confman_core::settings_diff::SettingsRecord;
 use confman_core::state::StoredSchema;
 use confman_core::webhook::{Delivery, TargetHealth};
+use serde::{Deserialize, Serialize};
 
 use super::proto::{DocumentBody, RevisionBody};
 use super::{CodecError, Kind, Record};
@@ -39,7 +41,23 @@ documents! {
     StoredSchema, "schema";
     Delivery, "delivery";
     TargetHealth, "targetHealth";
+    SharedChange, "sharedChange";
+    LedgerQueue, "ledgerQueue";
 }
+
+/// A ledger entry that the rollouts below its namespace have in common; see `shared_changes.rs`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SharedChange {
+    pub change: WithheldChange,
+    /// How many queues list it.
+    pub queues: u64,
+}
+
+/// The log indexes of the shared changes that follow those in a namespace's row, oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct LedgerQueue(pub Vec<u64>);
 
 /// A monotonically increasing number: a namespace's content revision, or a schema's latest revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@
 use rocksdb::ReadOptions;
 
 use super::{Generation, ReadError, RowChanges};
-use crate::keys::Family;
+use crate::keys::{Family, RowKey};
 
 /// The cached start of the live rows under one key prefix.
 pub(super) struct QueueHead {
@@ -36,10 +36,10 @@ impl QueueHead {
 
     /// Moves the lower bound back if `rows` has an earlier key, which happens under a leader whose clock is behind.
     pub(super) fn record_writes(&mut self, rows: &RowChanges) {
-        if let Some((first, _)) = rows.range(vec![self.prefix]..).next()
-            && *first < self.lower_bound
+        if let Some((first, _)) = rows.range(RowKey::from(&[self.prefix][..])..).next()
+            && first[..] < self.lower_bound[..]
         {
-            self.lower_bound.clone_from(first);
+            self.lower_bound = first.to_vec();
         }
     }
 }

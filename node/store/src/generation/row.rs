@@ -4,11 +4,12 @@
 //! from one that has not. Debug builds check that for every row.
 
 use std::any::Any;
+use std::sync::Arc;
 
 use confman_core::entry::Version;
 use confman_core::publish_request::{PublishRequest, Subject};
 
-use crate::codec::{self, InlineLiveRow, LiveRowHead, PermanentLiveVersion, Record, decode_slice};
+use crate::codec::{self, LiveRowHead, PermanentLiveVersion, Record, decode_slice};
 use crate::keys;
 
 /// An allowance for one element of a request's lists and sets, without its text. The first one allocates room for up
@@ -29,9 +30,9 @@ pub(crate) struct Row {
 }
 
 enum Decoded {
-    Live(Box<LiveSummary>),
+    Live(LiveSummary),
     Request {
-        request: Box<PublishRequest>,
+        request: Arc<PublishRequest>,
         memory_bytes: usize,
     },
 }
@@ -44,11 +45,11 @@ struct LiveSummary {
 }
 
 impl LiveSummary {
-    fn decode(bytes: &[u8]) -> Option<Box<Self>> {
-        Some(Box::new(Self {
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        Some(Self {
             head: decode_slice(bytes).ok()?,
             permanent: decode_slice(bytes).ok()?,
-        }))
+        })
     }
 }
 
@@ -81,16 +82,16 @@ impl Row {
     /// Encodes a row of the history, and keeps the summary for [`Self::to_inline_live_row`].
     pub(crate) fn from_version(version: &Version) -> Self {
         let mut row = Self::from_bytes(codec::encode(version));
-        row.decoded = Some(Decoded::Live(Box::new(LiveSummary {
+        row.decoded = Some(Decoded::Live(LiveSummary {
             head: LiveRowHead::Inline(version.head()),
             permanent: PermanentLiveVersion(version.expiry.is_none().then_some(version.number)),
-        })));
+        }));
         row
     }
 
     /// Returns the live row that has a copy of this version's row.
     pub(crate) fn to_inline_live_row(&self) -> Self {
-        let mut row = Self::from_bytes(codec::encode(&InlineLiveRow::from_encoded_version(&self.bytes)));
+        let mut row = Self::from_bytes(codec::encode_inline_live_row(&self.bytes));
         if let Some(Decoded::Live(summary)) = &self.decoded {
             debug_assert_eq!(LiveSummary::decode(&row.bytes).as_ref(), Some(summary));
             row.decoded = Some(Decoded::Live(summary.clone()));
@@ -110,6 +111,7 @@ impl Row {
                 "request {} changes when it is stored",
                 request.id
             );
+            let request = Arc::from(request);
             row.decoded = Some(Decoded::Request { request, memory_bytes });
         }
         row
@@ -127,8 +129,7 @@ impl Row {
     /// Returns the heap memory of both forms.
     pub(crate) fn memory_bytes(&self) -> usize {
         let decoded = match &self.decoded {
-            None => 0,
-            Some(Decoded::Live(_)) => size_of::<LiveSummary>(),
+            None | Some(Decoded::Live(_)) => 0,
             Some(Decoded::Request { memory_bytes, .. }) => *memory_bytes,
         };
         self.bytes.capacity() + decoded
@@ -138,7 +139,7 @@ impl Row {
     pub(super) fn decoded<R: StateRecord>(&self) -> Option<&R> {
         match self.decoded.as_ref()? {
             Decoded::Live(summary) => downcast(&summary.head).or_else(|| downcast(&summary.permanent)),
-            Decoded::Request { request, .. } => downcast(&**request),
+            Decoded::Request { request, .. } => downcast(request).or_else(|| downcast(&**request)),
         }
     }
 }
@@ -213,6 +214,7 @@ mod tests {
         let open = samples::request("r1", RequestState::PendingReview, 1);
         let row = Row::from_request(Box::new(open.clone()));
         assert_eq!(row.decoded::<PublishRequest>(), Some(&open));
+        assert_eq!(row.decoded::<Arc<PublishRequest>>(), Some(&Arc::new(open.clone())));
         assert!(row.memory_bytes() > 2 * row.bytes().len() + size_of::<PublishRequest>());
 
         let mut crowded = open;

@@ -49,10 +49,10 @@ impl RowCache {
     }
 
     /// Records a write. Deleted rows, and others that are rarely read back, only leave the cache.
-    pub(super) fn record_write(&mut self, key: Vec<u8>, row: Option<Row>) {
+    pub(super) fn record_write(&mut self, key: &[u8], row: Option<Row>) {
         match row.filter(Row::is_read_back) {
             Some(row) => self.set(key, Some(row)),
-            None => self.remove(&key),
+            None => self.remove(key),
         }
     }
 
@@ -63,21 +63,23 @@ impl RowCache {
     }
 
     /// Caches `row` under `key`. If the row is too large to cache, only removes the previous entry for `key`.
-    pub(super) fn set(&mut self, key: Vec<u8>, row: Option<Row>) {
+    pub(super) fn set(&mut self, key: &[u8], row: Option<Row>) {
         if row.as_ref().is_some_and(|row| row.bytes().len() > MAX_ROW_BYTES) {
-            return self.remove(&key);
+            return self.remove(key);
         }
         if self.bytes > MAX_CACHE_BYTES {
             self.clear();
         }
         let cached = CachedRow {
-            bytes: ROW_OVERHEAD_BYTES + key.capacity() + row.as_ref().map_or(0, Row::memory_bytes),
+            bytes: ROW_OVERHEAD_BYTES + key.len() + row.as_ref().map_or(0, Row::memory_bytes),
             row: row.map(Arc::new),
             since: self.sequence,
         };
         self.bytes += cached.bytes;
-        if let Some(before) = self.rows.insert(key, cached) {
-            self.bytes -= before.bytes;
+        if let Some(slot) = self.rows.get_mut(key) {
+            self.bytes -= std::mem::replace(slot, cached).bytes;
+        } else {
+            self.rows.insert(key.to_vec(), cached);
         }
     }
 
@@ -110,14 +112,14 @@ mod tests {
     fn last_written_row_is_cached_unless_too_large() {
         let mut cache = RowCache::default();
         assert!(cache.get(&key(1)).is_none());
-        cache.set(key(1), Some(row(1)));
-        cache.set(key(1), None);
+        cache.set(&key(1), Some(row(1)));
+        cache.set(&key(1), None);
         assert!(cache.get(&key(1)).expect("the absence is cached").row.is_none());
-        cache.set(key(1), Some(row(2)));
+        cache.set(&key(1), Some(row(2)));
         let cached = cache.get(&key(1)).expect("a hit").row.expect("a row");
         assert_eq!(cached.bytes().len(), 2);
         assert_eq!(cache.bytes, ROW_OVERHEAD_BYTES + 4 + 2);
-        cache.set(key(1), Some(row(MAX_ROW_BYTES + 1)));
+        cache.set(&key(1), Some(row(MAX_ROW_BYTES + 1)));
         assert_eq!((cache.rows.len(), cache.bytes), (0, 0));
     }
 
@@ -132,8 +134,8 @@ mod tests {
             ),
         ] {
             let mut cache = RowCache::default();
-            cache.set(key(1), before);
-            cache.record_write(key(1), written);
+            cache.set(&key(1), before);
+            cache.record_write(&key(1), written);
             assert_eq!((cache.rows.len(), cache.bytes), (0, 0));
         }
     }
@@ -142,7 +144,7 @@ mod tests {
     fn row_is_served_from_its_write_to_the_last_recorded_one() {
         let mut cache = RowCache::default();
         cache.advance_to(5);
-        cache.record_write(key(1), Some(row(1)));
+        cache.record_write(&key(1), Some(row(1)));
         cache.advance_to(8);
         let hits = [4, 5, 8, 9].map(|sequence| cache.get_at(&key(1), sequence).is_some());
         assert_eq!(hits, [false, true, true, false]);
@@ -153,7 +155,7 @@ mod tests {
         let mut cache = RowCache::default();
         let most_rows = MAX_CACHE_BYTES / request(RequestState::Approved).memory_bytes();
         for number in 0..2_000 {
-            cache.set(key(number), Some(request(RequestState::Approved)));
+            cache.set(&key(number), Some(request(RequestState::Approved)));
             assert!(cache.rows.len() <= most_rows);
         }
         assert!(cache.get(&key(0)).is_none());

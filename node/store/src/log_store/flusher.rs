@@ -180,9 +180,11 @@ impl Flusher {
                 committed,
                 done,
             } => {
+                let mut encoded = Vec::new();
                 for entry in &entries {
+                    codec::encode_into(entry, &mut encoded);
                     let key = keys::log_entry_key(entry.log_id.index);
-                    group.batch.put_cf(log, key, codec::encode(entry));
+                    group.batch.put_cf(log, key, &encoded);
                     group.last_log_id = Some(entry.log_id);
                 }
                 group.entries += entries.len();

@@ -10,9 +10,11 @@ use std::sync::Arc;
 use confman_core::api_key::ApiKeyRecord;
 use confman_core::audit::{AuditEvent, AuditHead};
 use confman_core::cluster::ClusterRecord;
+use confman_core::cluster_version::Feature;
 use confman_core::entry::{ConfigEntry, Version};
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::ConfigNamespace;
+use confman_core::inherited::InheritedEvents;
+use confman_core::namespace::{ConfigNamespace, RoleClock};
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::{Change, StateView as _, StoredSchema};
@@ -21,10 +23,11 @@ use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InheritedChanges,
 use crate::crash_point;
 use crate::generation::{LARGE_VALUE_BYTES, ReadError, Row, RowChanges, StateRecord, read_row};
 use crate::indexes::Indexes;
-use crate::keys::{self, Family};
+use crate::keys::{self, Family, RowKey};
 use crate::model::to_log_position;
 use crate::namespaces::ChangedNamespaces;
 use crate::replica_hash::RowHash;
+use crate::shared_changes::{SharedChanges, find_queued_change, read_queue};
 use crate::state::VisibleState;
 use crate::view::rows::{RowSource, View};
 
@@ -47,6 +50,11 @@ pub(crate) struct Overlay {
     row_hash: RowHash,
 }
 
+/// Every replica must apply an entry alike, so the readers' clock is taken off the namespaces that apply sees.
+fn without_clock(namespace: &Arc<ConfigNamespace>) -> Arc<ConfigNamespace> {
+    Arc::clone(namespace).judged_by(RoleClock::Unset)
+}
+
 impl RowSource for Overlay {
     fn get_record<R: StateRecord>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         match self.rows.get(key) {
@@ -57,8 +65,8 @@ impl RowSource for Overlay {
 
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
         match self.namespaces.get(path) {
-            Some(changed) => changed.clone(),
-            None => self.base.namespaces.map.get(path).cloned(),
+            Some(changed) => changed.as_ref().map(without_clock),
+            None => self.base.namespaces.map.get(path).map(without_clock),
         }
     }
 
@@ -70,7 +78,7 @@ impl RowSource for Overlay {
             .filter(|(changed, _)| changed.is_below(path))
             .peekable();
         if staged.peek().is_none() {
-            return stored.map(|(_, namespace)| Arc::clone(namespace)).collect();
+            return stored.map(|(_, namespace)| without_clock(namespace)).collect();
         }
         let mut found: BTreeMap<_, _> = stored.collect();
         for (changed, namespace) in staged {
@@ -79,7 +87,7 @@ impl RowSource for Overlay {
                 None => found.remove(changed),
             };
         }
-        found.into_values().cloned().collect()
+        found.into_values().map(without_clock).collect()
     }
 
     fn cluster(&self) -> Option<Arc<ClusterRecord>> {
@@ -111,8 +119,8 @@ impl RowSource for Overlay {
         let mut found: BTreeSet<Vec<u8>> = base.into_iter().collect();
         for (key, row) in changed() {
             match row {
-                Some(_) => found.insert(key.clone()),
-                None => found.remove(key),
+                Some(_) => found.insert(key.to_vec()),
+                None => found.remove(&key[..]),
             };
         }
         Ok(found.into_iter().take(limit).collect())
@@ -144,14 +152,23 @@ impl View<Overlay> {
     pub(crate) fn stage(&mut self, mut changes: Vec<Change>) -> Result<RowHash, ReadError> {
         // Stage versions first, because a live row is built from its version.
         changes.sort_by_key(|change| !matches!(change, Change::PutVersion(_)));
-        changes.into_iter().try_for_each(|change| self.stage_change(change))?;
+        let mut shared = SharedChanges::default();
+        for change in changes {
+            self.stage_change(change, &mut shared)?;
+        }
+        for (index, change) in shared.into_rows() {
+            match change {
+                Some(change) => self.put(keys::shared_change_key(index), &change),
+                None => self.delete_row(keys::shared_change_key(index)),
+            }
+        }
         Ok(std::mem::take(&mut self.0.row_hash))
     }
 
-    fn stage_change(&mut self, change: Change) -> Result<(), ReadError> {
+    fn stage_change(&mut self, change: Change, shared: &mut SharedChanges) -> Result<(), ReadError> {
         match change {
             Change::PutCluster(cluster) => {
-                self.put(keys::CLUSTER_RECORD_KEY.to_vec(), &cluster);
+                self.put(keys::CLUSTER_RECORD_KEY.into(), &cluster);
                 self.0.cluster = Some(Arc::new(cluster));
             }
             Change::PutStampKey(key) => self.put(keys::stamp_key_row_key(&key.key_id), &key),
@@ -168,15 +185,8 @@ impl View<Overlay> {
                 &AppliedSpec { request_id },
             ),
 
-            Change::PutNamespace(namespace) => {
-                let row = Row::from_namespace(self.0.inherited_changes.encode(&namespace));
-                self.stage_row(keys::namespace_key(&namespace.path), Some(row));
-                self.replace_namespace(namespace.path.clone(), Some(Arc::from(namespace)));
-            }
-            Change::DeleteNamespace(path) => {
-                self.delete_row(keys::namespace_key(&path));
-                self.replace_namespace(path, None);
-            }
+            Change::PutNamespace(namespace) => return self.put_namespace(*namespace, shared),
+            Change::DeleteNamespace(path) => return self.delete_namespace(path, shared),
             Change::PutClaim {
                 kubernetes_namespace,
                 name,
@@ -197,6 +207,12 @@ impl View<Overlay> {
             Change::AppendAudit(event) => return self.append_audit(&event),
             Change::ReplaceAudit(event) => self.put(keys::audit_event_key(event.position.index, event.seq), &*event),
             Change::PutSettingsRecord(it) => self.put(keys::settings_record_key(it.index, it.seq), &*it),
+            Change::PutInheritedEvents(record) => self.put_inherited_events(&record),
+            Change::MarkLifetime {
+                path,
+                index,
+                is_created,
+            } => self.put_index_row(keys::lifetime_key(&path, index, is_created)),
             Change::ListInheritedEvent { namespace, index, seq } => {
                 self.put_index_row(keys::audit_subtree_index_key(&namespace, index, seq));
             }
@@ -254,10 +270,67 @@ impl View<Overlay> {
         Ok(())
     }
 
-    fn replace_namespace(&mut self, path: NamespacePath, new: Option<Arc<ConfigNamespace>>) {
+    fn put_namespace(&mut self, mut new: ConfigNamespace, shared: &mut SharedChanges) -> Result<(), ReadError> {
+        let old = self.0.namespace(&new.path);
+        let is_queued = match &old {
+            Some(old) => self.extend_ledger_queue(old, &mut new, shared)?,
+            None => false,
+        };
+        if !is_queued {
+            self.delete_ledger_queue(old.as_deref(), shared)?;
+            let row = Row::from_namespace(self.0.inherited_changes.encode(&new));
+            self.stage_row(keys::namespace_key(&new.path), Some(row));
+        }
+        self.0.indexes.update_namespace(old.as_deref(), Some(&new));
+        self.0.namespaces.insert(new.path.clone(), Some(Arc::new(new)));
+        Ok(())
+    }
+
+    fn delete_namespace(&mut self, path: NamespacePath, shared: &mut SharedChanges) -> Result<(), ReadError> {
         let old = self.0.namespace(&path);
-        self.0.indexes.update_namespace(old.as_deref(), new.as_deref());
-        self.0.namespaces.insert(path, new);
+        self.delete_ledger_queue(old.as_deref(), shared)?;
+        self.delete_row(keys::namespace_key(&path));
+        self.0.indexes.update_namespace(old.as_deref(), None);
+        self.0.namespaces.insert(path, None);
+        Ok(())
+    }
+
+    /// Stages `new` as a longer queue, if a shared change is all that it adds to `old`. Returns whether it is.
+    fn extend_ledger_queue(
+        &mut self,
+        old: &ConfigNamespace,
+        new: &mut ConfigNamespace,
+        shared: &mut SharedChanges,
+    ) -> Result<bool, ReadError> {
+        let cluster = self.0.cluster.as_ref();
+        if !cluster.is_some_and(|cluster| cluster.has(Feature::InheritedAtSource)) {
+            return Ok(false);
+        }
+        let Some(change) = find_queued_change(old, new) else {
+            return Ok(false);
+        };
+        let index = change.index;
+        if !shared.share(&*self, change)? {
+            return Ok(false);
+        }
+        let mut queue = read_queue(&*self, old)?;
+        queue.0.push(index);
+        self.put(keys::ledger_queue_key(&old.path), &queue);
+        Ok(true)
+    }
+
+    fn delete_ledger_queue(
+        &mut self,
+        owner: Option<&ConfigNamespace>,
+        shared: &mut SharedChanges,
+    ) -> Result<(), ReadError> {
+        let Some(owner) = owner else { return Ok(()) };
+        let queue = read_queue(&*self, owner)?;
+        if !queue.0.is_empty() {
+            shared.release(&*self, &queue)?;
+            self.delete_row(keys::ledger_queue_key(&owner.path));
+        }
+        Ok(())
     }
 
     fn put_schema(&mut self, schema: &StoredSchema) -> Result<(), ReadError> {
@@ -296,6 +369,7 @@ impl View<Overlay> {
             self.delete_row(live_key);
             return Ok(());
         };
+        self.0.indexes.key_names.insert(namespace, key);
         let written = self.0.rows.get(&keys::version_key(namespace, key, *number));
         let written = written.and_then(Option::as_ref);
         if let Some(version) = written.filter(|row| row.bytes().len() < LARGE_VALUE_BYTES) {
@@ -309,7 +383,7 @@ impl View<Overlay> {
 
     /// Stages a request and updates the indexes that list it.
     fn put_request(&mut self, request: Box<PublishRequest>) -> Result<(), ReadError> {
-        let before = self.request(&request.id)?;
+        let before = self.shared_request(&request.id)?;
         let previous_state = before.as_ref().map(|before| before.state);
         if let Some(state) = previous_state.filter(|state| *state != request.state) {
             self.delete_row(keys::request_state_index_key(state, &request.id));
@@ -318,10 +392,10 @@ impl View<Overlay> {
         self.index_request_in_subtrees(previous_state, &request);
         if request.awaits_expiry() {
             self.put_index_row(keys::expiring_request_index_key(&request.id));
-        } else if before.as_ref().is_some_and(PublishRequest::awaits_expiry) {
+        } else if before.as_deref().is_some_and(PublishRequest::awaits_expiry) {
             self.delete_row(keys::expiring_request_index_key(&request.id));
         }
-        self.0.indexes.update_request(before.as_ref(), &request);
+        self.0.indexes.update_request(before.as_deref(), &request);
         let open = keys::open_request_index_key(&request.namespace, &request.id);
         if request.state.is_final() {
             self.delete_row(open);
@@ -374,20 +448,27 @@ impl View<Overlay> {
         Ok(())
     }
 
-    fn put<R: Record>(&mut self, key: Vec<u8>, record: &R) {
+    fn put_inherited_events(&mut self, record: &InheritedEvents) {
+        for (subtree, runs) in &record.subtrees {
+            let key = keys::inherited_events_key(subtree, record.index, record.number);
+            self.stage_row(key, Some(Row::from_bytes(codec::event_runs::encode(runs))));
+        }
+    }
+
+    fn put<R: Record>(&mut self, key: RowKey, record: &R) {
         self.stage_row(key, Some(Row::from_bytes(codec::encode(record))));
     }
 
     /// Stages a secondary-index row, which has a key and an empty value.
-    fn put_index_row(&mut self, key: Vec<u8>) {
+    fn put_index_row(&mut self, key: RowKey) {
         self.stage_row(key, Some(Row::from_bytes(Vec::new())));
     }
 
-    fn delete_row(&mut self, key: Vec<u8>) {
+    fn delete_row(&mut self, key: RowKey) {
         self.stage_row(key, None);
     }
 
-    fn stage_row(&mut self, key: Vec<u8>, row: Option<Row>) {
+    fn stage_row(&mut self, key: RowKey, row: Option<Row>) {
         self.0.row_hash.add_row(&key, row.as_ref().map(Row::bytes));
         self.0.staged_bytes += key.len() + row.as_ref().map_or(0, Row::memory_bytes);
         self.0.rows.insert(key, row);
@@ -396,9 +477,9 @@ impl View<Overlay> {
     /// Writes the staged rows and `applied` atomically, and returns the new state for readers.
     pub(crate) fn commit(mut self, applied: AppliedRow) -> Result<VisibleState, rocksdb::Error> {
         if let Some(head) = self.0.audit_head.take() {
-            self.put(keys::AUDIT_HEAD_KEY.to_vec(), &head);
+            self.put(keys::AUDIT_HEAD_KEY.into(), &head);
         }
-        self.put(keys::APPLIED_ROW_KEY.to_vec(), &applied);
+        self.put(keys::APPLIED_ROW_KEY.into(), &applied);
         let Overlay {
             base,
             namespaces,

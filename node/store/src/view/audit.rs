@@ -1,8 +1,8 @@
 //! Reads pages of the audit log, for the whole cluster or for a namespace subtree.
 //!
-//! For `/`, a scan reads the events themselves. For another path it reads the subtree index, where a row names one
-//! event or a *run*: consecutive events of one log entry, by which an ancestor changed inherited values. A run's key
-//! has its first sequence number, and its value the last.
+//! For `/`, a scan reads the events themselves. For another path it reads the subtree index, and merges in the events
+//! that `inherited` finds. Before cluster version 10 those went into the index too, where a row can name a *run*:
+//! consecutive events of one log entry. A run's key has its first sequence number, and its value the last.
 
 use std::ops::{Bound, RangeBounds as _};
 
@@ -12,7 +12,8 @@ use confman_core::settings_diff::SettingsRecord;
 use confman_core::state::StateView as _;
 
 use super::SnapshotView;
-use super::listing::{PAGE_IS_FULL, Page, PageBudget, RangeScan, ScanOrder};
+use super::inherited::{InheritedPositions, Step};
+use super::listing::{AuditPosition, AuditRange, PAGE_IS_FULL, Page, PageBudget, RangeScan, ScanOrder};
 use super::rows::RowSource as _;
 use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
@@ -22,28 +23,6 @@ const INDEXED_EVENT_BYTES: usize = 512;
 const MISSING_EVENT: ReadError = ReadError::Missing {
     prefix: keys::AUDIT_EVENTS_PREFIX,
 };
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct AuditPosition {
-    /// Index of the log entry that produced the event.
-    pub index: u64,
-    /// Zero-based position among that entry's events.
-    pub seq: u32,
-}
-
-/// A range of the audit log. For the next page, replace the bound at which reading starts (`from` when oldest first,
-/// `to` when newest first) with an excluded [`Page::next`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct AuditRange {
-    /// The bound towards older events.
-    pub from: Bound<AuditPosition>,
-    /// The bound towards newer events.
-    pub to: Bound<AuditPosition>,
-    pub order: ScanOrder,
-    pub limit: usize,
-    /// Maximum number of events to scan. A page may therefore be short or empty without being the last.
-    pub walk: usize,
-}
 
 /// A filter's decision on one audit event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,7 +44,7 @@ impl SnapshotView<'_> {
         range: AuditRange,
         mut filter: impl FnMut(&AuditEvent) -> FilterAction,
     ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
-        self.audit_events_with_inherited(path, range, |event| {
+        self.read_audit_page(path, range, InheritedPositions::none(range), |event| {
             if path.is_below(&event.resource.namespace) {
                 FilterAction::PassOver
             } else {
@@ -76,50 +55,77 @@ impl SnapshotView<'_> {
 
     /// Like [`Self::audit_in_subtree`], but includes ancestors' events that changed the effective values of
     /// `path`.
+    ///
+    /// Ancestors' events that did not reach it count against `walk` too. `filter` is shown a few of them, so that it can
+    /// end the scan, and the cursor can name one. They are never kept.
     pub fn audit_events_with_inherited(
         &self,
         path: &NamespacePath,
         range: AuditRange,
+        filter: impl FnMut(&AuditEvent) -> FilterAction,
+    ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
+        let inherited = InheritedPositions::of(self, path, range)?;
+        self.read_audit_page(path, range, inherited, filter)
+    }
+
+    fn read_audit_page(
+        &self,
+        path: &NamespacePath,
+        range: AuditRange,
+        mut inherited: InheritedPositions<'_>,
         mut filter: impl FnMut(&AuditEvent) -> FilterAction,
     ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
         let mut budget = PageBudget::for_items(range.walk);
         let (mut items, mut last) = (Vec::new(), None);
         let mut has_more = false;
 
-        // One row can list several events, so the page's budget is counted per event below, not by the scan.
+        // Offers one event to the page, with its own row if the scan has that. Returns false once the page has ended.
+        let mut offer = |step: Step, row: Option<(&[u8], &[u8])>| -> Result<bool, ReadError> {
+            if budget.is_used_up() {
+                has_more = true;
+                return Ok(false);
+            }
+
+            let (Step::Listed(position) | Step::Missed(position)) = step;
+            let (event, length): (AuditEvent, usize) = match row {
+                Some((row_key, bytes)) => (decode_row(row_key, bytes)?, bytes.len()),
+                None => (self.load_event(position)?, INDEXED_EVENT_BYTES),
+            };
+            last = Some(position);
+
+            match filter(&event) {
+                FilterAction::Keep if matches!(step, Step::Listed(_)) => {
+                    items.push(event);
+                    budget.consume(if items.len() < range.limit {
+                        length
+                    } else {
+                        PAGE_IS_FULL
+                    });
+                }
+                FilterAction::Keep | FilterAction::PassOver => budget.consume(0),
+                FilterAction::End => return Ok(false),
+            }
+            Ok(true)
+        };
+
+        // One row can list several events, so the page's budget is counted per event, not by the scan.
         let mut unlimited = PageBudget {
             items: usize::MAX,
             bytes: PAGE_IS_FULL,
         };
+        let mut is_open = true;
         self.scan(audit_scan(path, range), &mut unlimited, |row_key, bytes| {
             for position in listed_positions(path, row_key, bytes, range)? {
-                if budget.is_used_up() {
-                    has_more = true;
-                    return Ok(PAGE_IS_FULL);
+                while is_open && let Some(earlier) = inherited.next_before(Some(position))? {
+                    is_open = offer(earlier, None)?;
                 }
-
-                let (event, length): (AuditEvent, usize) = if path.is_root() {
-                    (decode_row(row_key, bytes)?, bytes.len())
-                } else {
-                    (self.load_event(position)?, INDEXED_EVENT_BYTES)
-                };
-                last = Some(position);
-
-                match filter(&event) {
-                    FilterAction::Keep => {
-                        items.push(event);
-                        budget.consume(if items.len() < range.limit {
-                            length
-                        } else {
-                            PAGE_IS_FULL
-                        });
-                    }
-                    FilterAction::PassOver => budget.consume(0),
-                    FilterAction::End => return Ok(PAGE_IS_FULL),
-                }
+                is_open = is_open && offer(Step::Listed(position), path.is_root().then_some((row_key, bytes)))?;
             }
-            Ok(0)
+            Ok(if is_open { 0 } else { PAGE_IS_FULL })
         })?;
+        while is_open && let Some(step) = self.0.raise_fault_if_corrupt(inherited.next_before(None))? {
+            is_open = self.0.raise_fault_if_corrupt(offer(step, None))?;
+        }
 
         let next = last.filter(|_| has_more);
         Ok(Page { items, next })
@@ -140,15 +146,15 @@ impl SnapshotView<'_> {
 fn audit_scan(path: &NamespacePath, range: AuditRange) -> RangeScan {
     let key = |index: u64, seq: u32| {
         if path.is_root() {
-            keys::audit_event_key(index, seq)
+            keys::audit_event_key(index, seq).to_vec()
         } else {
-            keys::audit_subtree_index_key(path, index, seq)
+            keys::audit_subtree_index_key(path, index, seq).to_vec()
         }
     };
     let prefix = if path.is_root() {
         vec![keys::AUDIT_EVENTS_PREFIX]
     } else {
-        keys::audit_subtree_index_prefix(path)
+        keys::audit_subtree_index_prefix(path).to_vec()
     };
 
     let mut scan = RangeScan::for_prefix(Family::Audit, prefix);
@@ -190,11 +196,70 @@ fn parse_position(row_key: &[u8]) -> Result<AuditPosition, ReadError> {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::inherited::{EventRuns, InheritedEvents};
     use confman_core::state::Change;
     use confman_store_samples::{audit_event, path};
 
     use super::*;
     use crate::test_store::{temp_store, write};
+
+    /// Log entry 1 creates `/a/b`, and `/a` changes a key in each of the next 499. Only entry 250 reaches `/a/b`.
+    fn mostly_overridden_changes() -> Vec<Change> {
+        let mut changes = vec![Change::MarkLifetime {
+            path: path("/a/b"),
+            index: 1,
+            is_created: true,
+        }];
+        for index in 2..=500 {
+            let reached: EventRuns = std::iter::once(0..=0).collect();
+            let overridden = (index != 250).then(|| (path("/a/b"), EventRuns::new()));
+            changes.push(Change::AppendAudit(Box::new(audit_event("/a", index, 0))));
+            changes.push(Change::PutInheritedEvents(InheritedEvents {
+                index,
+                number: 0,
+                source: path("/a"),
+                subtrees: overridden.into_iter().chain([(path("/a"), reached)]).collect(),
+            }));
+        }
+        changes
+    }
+
+    #[test]
+    fn events_that_miss_a_namespace_count_against_the_walk() {
+        let (_dir, store) = temp_store();
+        write(&store, 500, mostly_overridden_changes());
+        let read = |range: AuditRange, action: FilterAction| {
+            let page = store
+                .reader
+                .read(|view| view.audit_events_with_inherited(&path("/a/b"), range, |_| action));
+            page.expect("a page")
+        };
+
+        for order in [ScanOrder::OldestFirst, ScanOrder::NewestFirst] {
+            let mut range = AuditRange {
+                from: Bound::Unbounded,
+                to: Bound::Unbounded,
+                order,
+                limit: 100,
+                walk: 2,
+            };
+            assert_eq!(read(range, FilterAction::End).next, None, "{order:?}");
+
+            let (mut found, mut pages) = (Vec::<u64>::new(), 0);
+            loop {
+                let page = read(range, FilterAction::Keep);
+                found.extend(page.items.iter().map(|event| event.position.index));
+                pages += 1;
+                match (page.next, order) {
+                    (None, _) => break,
+                    (Some(next), ScanOrder::OldestFirst) => range.from = Bound::Excluded(next),
+                    (Some(next), ScanOrder::NewestFirst) => range.to = Bound::Excluded(next),
+                }
+            }
+            assert_eq!(found, [250], "{order:?}");
+            assert!((5..20).contains(&pages), "{pages} pages, {order:?}");
+        }
+    }
 
     #[test]
     fn run_of_inherited_events_is_paged_like_single_ones() {

@@ -11,7 +11,7 @@ use super::PageBudget;
 use crate::Store;
 use crate::codec;
 use crate::generation::{LARGE_VALUE_BYTES, ReadError, Row, RowChanges};
-use crate::keys::{self, Family};
+use crate::keys::{self, Family, RowKey};
 use crate::test_store::{temp_store, write};
 
 type Query = fn(&Store) -> Result<(), ReadError>;
@@ -33,7 +33,7 @@ fn assert_raises_fault(damage: impl FnOnce(&Store), query: Query) {
 }
 
 /// Returns the damage of overwriting one row, or of deleting it if `row` is `None`.
-fn set_row(row_key: Vec<u8>, row: Option<Vec<u8>>) -> impl FnOnce(&Store) {
+fn set_row(row_key: RowKey, row: Option<Vec<u8>>) -> impl FnOnce(&Store) {
     move |store: &Store| {
         let state = store.stats.state.visible_state();
         let written = state
@@ -44,9 +44,10 @@ fn set_row(row_key: Vec<u8>, row: Option<Vec<u8>>) -> impl FnOnce(&Store) {
 }
 
 /// Returns the damage of a row under `prefix` whose key is not text.
-fn add_invalid_key(mut prefix: Vec<u8>) -> impl FnOnce(&Store) {
-    prefix.push(0xff);
-    set_row(prefix, Some(Vec::new()))
+fn add_invalid_key(prefix: RowKey) -> impl FnOnce(&Store) {
+    let mut row_key = Vec::from(prefix);
+    row_key.push(0xff);
+    set_row(row_key.as_slice().into(), Some(Vec::new()))
 }
 
 fn list_effective(store: &Store) -> Result<(), ReadError> {

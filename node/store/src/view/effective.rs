@@ -1,7 +1,7 @@
 //! Reads a namespace's effective view by merging its keys with inherited ones. Loads only the values on the page.
 //!
-//! *Held* keys are those that the view shows in an earlier state, as when a rollout withholds a change
-//! (`with_held_values`). Such a key may have been deleted since, and so have no live row, or may not have existed yet.
+//! A key that the view shows in an earlier state (`with_earlier_values`) may have been deleted since, and so have no
+//! live row, or may not have existed yet.
 
 use confman_core::effective::{EffectiveKey, EffectiveKeys, OwnKey, resolve_key};
 use confman_core::entry::Version;
@@ -21,11 +21,11 @@ struct OwnKeys<'v, 'r> {
     namespace: &'v NamespacePath,
     rows: DBRawIteratorWithThreadMode<'v, DB>,
     /// The remaining keys that are shown in an earlier state, last first. They may have no live row.
-    held: Vec<ConfigKey>,
+    earlier: Vec<ConfigKey>,
 }
 
 impl OwnKeys<'_, '_> {
-    /// Merges the live rows with the held keys, in key order. Skips a held key that had no value in its earlier state.
+    /// Merges the live rows with the keys in `earlier`, in key order. Skips one that had no value in its earlier state.
     fn next_own_key(&mut self) -> Result<Option<OwnKey>, ReadError> {
         loop {
             let stored = match self.rows.key() {
@@ -33,14 +33,14 @@ impl OwnKeys<'_, '_> {
                 None => self.rows.status().map(|()| None).map_err(ReadError::from),
             };
             let stored = self.view.0.raise_fault_if_corrupt(stored)?;
-            let held = self
-                .held
-                .pop_if(|held| stored.as_ref().is_none_or(|stored| *held <= *stored));
-            // Stay on the row if a held key sorts before it.
-            if stored.is_some() && (held.is_none() || held == stored) {
+            let earlier = self
+                .earlier
+                .pop_if(|earlier| stored.as_ref().is_none_or(|stored| *earlier <= *stored));
+            // Stay on the row if a key in `earlier` sorts before it.
+            if stored.is_some() && (earlier.is_none() || earlier == stored) {
                 self.rows.next();
             }
-            match (held, stored) {
+            match (earlier, stored) {
                 (Some(key), _) => {
                     if let Some(own) = self.view.get_own_key(self.namespace, key)? {
                         return Ok(Some(own));
@@ -116,7 +116,7 @@ impl<'r> View<SnapshotRows<'r>> {
     }
 
     /// [`Self::visit_live_versions`] for a namespace with keys that are shown in an earlier state.
-    pub(super) fn visit_held_versions(
+    pub(super) fn visit_earlier_versions(
         &self,
         range: LiveRange<'_>,
         budget: &mut PageBudget,
@@ -172,20 +172,22 @@ impl<'r> View<SnapshotRows<'r>> {
         if let Some(end) = keys::prefix_upper_bound(&prefix) {
             options.set_iterate_upper_bound(end);
         }
-        let from = after.map_or(prefix, |key| [keys::live_value_key(namespace, key), vec![0]].concat());
+        let from = after.map_or(prefix.to_vec(), |key| {
+            [keys::live_value_key(namespace, key).to_vec(), vec![0]].concat()
+        });
         options.set_iterate_lower_bound(from);
         let family = generation.column_family(Family::State);
         let mut rows = generation.database().raw_iterator_cf_opt(family, options);
         rows.seek_to_first();
-        let values = self.0.held_values();
-        let held = values.iter().flat_map(|values| values.keys(namespace));
-        let mut held: Vec<_> = held.filter(|key| Some(*key) > after).cloned().collect();
-        held.reverse();
+        let values = self.0.earlier_values();
+        let earlier = values.iter().flat_map(|values| values.keys(namespace));
+        let mut earlier: Vec<_> = earlier.filter(|key| Some(*key) > after).cloned().collect();
+        earlier.reverse();
         OwnKeys {
             view: self,
             namespace,
             rows,
-            held,
+            earlier,
         }
     }
 }

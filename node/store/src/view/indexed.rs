@@ -15,7 +15,7 @@ use super::rows::RowSource as _;
 use crate::generation::ReadError;
 
 impl SnapshotView<'_> {
-    /// Lists the roles that namespaces themselves give `actor` or its groups, in no order.
+    /// Lists the roles that namespaces themselves give `actor` or its groups, in no order. Some may have ended.
     pub fn assigned_roles<'v>(&'v self, actor: &'v Actor) -> impl Iterator<Item = &'v (NamespacePath, Role)> {
         actor.subjects().flat_map(|subject| self.0.indexes().roles.get(subject))
     }

@@ -1,6 +1,7 @@
 //! Lists rows in key order, in pages bounded by item count and by bytes.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
 
 use confman_core::api_key::ApiKeyRecord;
 use confman_core::cluster::StampKey;
@@ -9,6 +10,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::managed_keys::ManagedKeys;
 use confman_core::state::StateView as _;
 use confman_core::webhook::Delivery;
+use rocksdb::DBRawIterator;
 
 use super::SnapshotView;
 use super::rows::{RowSource as _, View, config_key_from_row};
@@ -70,6 +72,45 @@ pub enum ScanOrder {
     NewestFirst,
 }
 
+impl ScanOrder {
+    /// Returns whether a scan gets to `one` before `other`.
+    pub(super) fn precedes<T: Ord>(self, one: &T, other: &T) -> bool {
+        match self {
+            Self::OldestFirst => one < other,
+            Self::NewestFirst => one > other,
+        }
+    }
+
+    pub(super) fn advance(self, rows: &mut DBRawIterator<'_>) {
+        match self {
+            Self::OldestFirst => rows.next(),
+            Self::NewestFirst => rows.prev(),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct AuditPosition {
+    /// Index of the log entry that produced the event.
+    pub index: u64,
+    /// Zero-based position among that entry's events.
+    pub seq: u32,
+}
+
+/// A range of the audit log. For the next page, replace the bound at which reading starts (`from` when oldest first,
+/// `to` when newest first) with an excluded [`Page::next`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AuditRange {
+    /// The bound towards older events.
+    pub from: Bound<AuditPosition>,
+    /// The bound towards newer events.
+    pub to: Bound<AuditPosition>,
+    pub order: ScanOrder,
+    pub limit: usize,
+    /// Maximum number of events to scan. A page may therefore be short or empty without being the last.
+    pub walk: usize,
+}
+
 pub(super) struct RangeScan {
     family: Family,
     /// Inclusive lower bound.
@@ -80,7 +121,8 @@ pub(super) struct RangeScan {
 }
 
 impl RangeScan {
-    pub(super) fn for_prefix(family: Family, prefix: Vec<u8>) -> Self {
+    pub(super) fn for_prefix(family: Family, prefix: impl Into<Vec<u8>>) -> Self {
+        let prefix: Vec<u8> = prefix.into();
         Self {
             family,
             to: keys::prefix_upper_bound(&prefix),
@@ -89,18 +131,18 @@ impl RangeScan {
         }
     }
 
-    pub(super) fn starting_after(mut self, key: Option<Vec<u8>>) -> Self {
-        if let Some(mut key) = key {
-            key.push(0);
-            self.from = key;
+    pub(super) fn starting_after(mut self, key: Option<impl Into<Vec<u8>>>) -> Self {
+        if let Some(key) = key {
+            self.from = key.into();
+            self.from.push(0);
         }
         self
     }
 
     /// Reverses the scan, starting just below `key` if given.
-    pub(super) fn backwards_from(mut self, key: Option<Vec<u8>>) -> Self {
-        if key.is_some() {
-            self.to = key;
+    pub(super) fn backwards_from(mut self, key: Option<impl Into<Vec<u8>>>) -> Self {
+        if let Some(key) = key {
+            self.to = Some(key.into());
         }
         self.order = ScanOrder::NewestFirst;
         self
@@ -119,12 +161,8 @@ impl View<super::SnapshotRows<'_>> {
         self.0.raise_fault_if_corrupt(self.scan_rows(scan, budget, visit))
     }
 
-    fn scan_rows(
-        &self,
-        scan: RangeScan,
-        budget: &mut PageBudget,
-        mut visit: impl FnMut(&[u8], &[u8]) -> Result<usize, ReadError>,
-    ) -> Result<bool, ReadError> {
+    /// Returns an iterator that stands on the first row of `scan`.
+    pub(super) fn open_rows(&self, scan: RangeScan) -> DBRawIterator<'_> {
         let generation = self.0.generation();
         let mut options = self.0.read_options();
         options.set_iterate_lower_bound(scan.from);
@@ -138,15 +176,23 @@ impl View<super::SnapshotRows<'_>> {
             ScanOrder::OldestFirst => rows.seek_to_first(),
             ScanOrder::NewestFirst => rows.seek_to_last(),
         }
+        rows
+    }
+
+    fn scan_rows(
+        &self,
+        scan: RangeScan,
+        budget: &mut PageBudget,
+        mut visit: impl FnMut(&[u8], &[u8]) -> Result<usize, ReadError>,
+    ) -> Result<bool, ReadError> {
+        let order = scan.order;
+        let mut rows = self.open_rows(scan);
         while let Some((key, value)) = rows.item() {
             if budget.is_used_up() {
                 return Ok(true);
             }
             budget.consume(visit(key, value)?);
-            match scan.order {
-                ScanOrder::OldestFirst => rows.next(),
-                ScanOrder::NewestFirst => rows.prev(),
-            }
+            order.advance(&mut rows);
         }
         rows.status()?;
         Ok(false)
@@ -169,14 +215,14 @@ impl SnapshotView<'_> {
     /// Returns the live keys in `namespace` that are marked final.
     pub(crate) fn final_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
         let is_final = |entry: &ConfigEntry| entry.live.is_some() && entry.meta.is_final;
-        let Some(held) = self.0.held_values() else {
+        let Some(earlier) = self.0.earlier_values() else {
             return self.filter_entry_keys(namespace, usize::MAX, is_final);
         };
         let stored = self.filter_entry_keys(namespace, usize::MAX, |entry| entry.meta.is_final)?;
         let mut found = Vec::new();
         for key in stored
             .iter()
-            .chain(held.flipped_keys(namespace))
+            .chain(earlier.flipped_keys(namespace))
             .collect::<BTreeSet<_>>()
         {
             found.extend(self.entry(namespace, key)?.filter(is_final).map(|entry| entry.key));
@@ -214,9 +260,9 @@ impl SnapshotView<'_> {
         budget: &mut PageBudget,
         mut visit: impl FnMut(Version),
     ) -> Result<Option<ConfigKey>, ReadError> {
-        let held = self.0.held_values();
-        if held.is_some_and(|held| held.keys(range.namespace).next().is_some()) {
-            return self.visit_held_versions(range, budget, visit);
+        let earlier = self.0.earlier_values();
+        if earlier.is_some_and(|earlier| earlier.keys(range.namespace).next().is_some()) {
+            return self.visit_earlier_versions(range, budget, visit);
         }
         let LiveRange {
             namespace,
@@ -324,7 +370,7 @@ impl SnapshotView<'_> {
         self.list_small_table(keys::managed_keys_prefix(namespace))
     }
 
-    fn list_small_table<R: StateRecord>(&self, prefix: Vec<u8>) -> Result<Vec<R>, ReadError> {
+    fn list_small_table<R: StateRecord>(&self, prefix: impl Into<Vec<u8>>) -> Result<Vec<R>, ReadError> {
         let mut found = Vec::new();
         let scan = RangeScan::for_prefix(Family::State, prefix);
         self.scan(scan, &mut PageBudget::for_items(usize::MAX), |key, bytes| {

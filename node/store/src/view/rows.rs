@@ -6,9 +6,7 @@
 //! *entry* holds the rest, such as metadata or the fact of a deletion. A *plain* entry would say no more than the live
 //! row, and is not stored. A *described* entry is any other.
 //!
-//! *Held* values make a view show some keys at an earlier version, as for a reader from whom a rollout withholds a
-//! change. The held version 0 means that the key has no value for that reader. `live_keys` and `has_key_with_prefix`
-//! ignore held values, while `list_keys` applies them.
+//! `live_keys` and `has_key_with_prefix` ignore [`EarlierValues`], while `list_keys` applies them.
 
 use std::sync::Arc;
 
@@ -22,14 +20,15 @@ use confman_core::idempotency::IdempotencyRecord;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{ConfigNamespace, SchemaReference};
 use confman_core::publish_request::PublishRequest;
-use confman_core::rollout::HeldValues;
-use confman_core::state::{Occupant, SchemaUser, SettingsRecord, StateView, StoredSchema};
+use confman_core::rollout::EarlierValues;
+use confman_core::state::{KeyHolders, Occupant, SchemaUser, SettingsRecord, StateView, StoredSchema};
 use confman_core::webhook::{Delivery, TargetHealth};
 
 use crate::codec::{AppliedSpec, ClaimedPath, LiveRow, LiveRowHead, NonceUse, PermanentLiveVersion, Revision};
 use crate::generation::{ReadError, StateRecord};
 use crate::indexes::Indexes;
 use crate::keys::{self, Family};
+use crate::shared_changes::StateRows;
 
 /// A source of database rows and in-memory namespaces for a [`View`].
 pub trait RowSource {
@@ -39,8 +38,8 @@ pub trait RowSource {
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>>;
     fn cluster(&self) -> Option<Arc<ClusterRecord>>;
     fn indexes(&self) -> &Indexes;
-    /// The keys to show in an earlier state; see [`super::SnapshotView::with_held_values`].
-    fn held_values(&self) -> Option<Arc<HeldValues>> {
+    /// The keys to show in an earlier state; see [`super::SnapshotView::with_earlier_values`].
+    fn earlier_values(&self) -> Option<Arc<EarlierValues>> {
         None
     }
     /// Returns the head of the audit chain, or `None` before the first event.
@@ -69,11 +68,21 @@ pub(super) fn config_key_from_row(namespace: &NamespacePath, row_key: &[u8]) -> 
 /// Typed access to the replicated state, on top of the row source `R`.
 pub struct View<R>(pub(crate) R);
 
+impl<S: RowSource> StateRows for View<S> {
+    fn find_record<R: StateRecord>(&self, key: &[u8]) -> Result<Option<R>, ReadError> {
+        self.0.get_record(Family::State, key)
+    }
+}
+
 impl<R: RowSource> View<R> {
     /// Returns a key's live version, or `None` if the key is deleted or never existed. Costs one lookup, or two for a
     /// large value.
     pub fn get_live_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Version>, ReadError> {
-        match self.0.held_values().and_then(|held| held.version(namespace, key)) {
+        match self
+            .0
+            .earlier_values()
+            .and_then(|earlier| earlier.version(namespace, key))
+        {
             Some(0) => return Ok(None),
             Some(number) => return self.resolve_live_row(namespace, key, LiveRow::Stored(number)).map(Some),
             None => {}
@@ -90,6 +99,9 @@ impl<R: RowSource> View<R> {
         prefix: &str,
         limit: usize,
     ) -> Result<Vec<ConfigKey>, ReadError> {
+        if !self.0.indexes().key_names.may_have_prefix(namespace, prefix) {
+            return Ok(Vec::new());
+        }
         let row_prefix = keys::live_values_prefix(namespace, prefix);
         let rows = self.0.list_row_keys(Family::State, &row_prefix, limit)?;
         let found = rows.iter().map(|row| config_key_from_row(namespace, row));
@@ -116,15 +128,15 @@ impl<R: RowSource> View<R> {
         }
     }
 
-    /// Returns the key's entry as `held` shows it, given the `stored` row.
-    fn held_entry(
+    /// Returns the key's entry as `earlier` shows it, given the `stored` row.
+    fn earlier_entry(
         &self,
-        held: &HeldValues,
+        earlier: &EarlierValues,
         namespace: &NamespacePath,
         key: &ConfigKey,
         stored: Option<ConfigEntry>,
     ) -> Result<Option<ConfigEntry>, ReadError> {
-        let (number, is_final) = (held.version(namespace, key), held.is_final(namespace, key));
+        let (number, is_final) = (earlier.version(namespace, key), earlier.is_final(namespace, key));
         if number.is_none() && is_final.is_none() {
             return Ok(stored);
         }
@@ -252,6 +264,18 @@ impl<R: RowSource> StateView for View<R> {
         Ok(self.first_key_suffix(&keys::drafts_prefix(path))?.is_some())
     }
 
+    fn draft_keys(&self, path: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, ReadError> {
+        let prefix = keys::drafts_prefix(path);
+        let rows = self.0.list_row_keys(Family::State, &prefix, limit)?;
+        let parse = |row: &Vec<u8>| ConfigKey::parse(std::str::from_utf8(row.get(prefix.len()..)?).ok()?).ok();
+        Ok(rows.iter().filter_map(parse).collect())
+    }
+
+    fn api_keys_within(&self, path: &NamespacePath) -> Result<Vec<ApiKeyRecord>, ReadError> {
+        let names = self.0.indexes().api_keys.in_subtree(path);
+        names.iter().filter_map(|name| self.api_key(name).transpose()).collect()
+    }
+
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, ReadError> {
         let has_entry_row = self.first_key_suffix(&keys::entries_prefix(path))?.is_some();
         Ok(has_entry_row || self.first_key_suffix(&keys::live_values_prefix(path, ""))?.is_some())
@@ -339,8 +363,8 @@ impl<R: RowSource> StateView for View<R> {
 
     fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, ReadError> {
         let stored: Option<ConfigEntry> = self.0.get_record(Family::State, &keys::entry_key(namespace, key))?;
-        match self.0.held_values() {
-            Some(held) => self.held_entry(&held, namespace, key, stored),
+        match self.0.earlier_values() {
+            Some(earlier) => self.earlier_entry(&earlier, namespace, key, stored),
             None => Ok(stored),
         }
     }
@@ -353,9 +377,9 @@ impl<R: RowSource> StateView for View<R> {
     }
 
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, ReadError> {
-        // The live row may not be the version to show. Without held values, the head is read without decoding the
+        // The live row may not be the version to show. Without earlier values, the head is read without decoding the
         // value.
-        if self.0.held_values().is_some() {
+        if self.0.earlier_values().is_some() {
             return Ok(self.get_live_version(namespace, key)?.map(|version| version.head()));
         }
         match self
@@ -375,14 +399,23 @@ impl<R: RowSource> StateView for View<R> {
 
     fn list_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, ReadError> {
         let mut keys = self.live_keys(namespace, "", limit)?;
-        if let Some(held) = self.0.held_values() {
-            keys.extend(held.keys(namespace).cloned());
-            keys.retain(|key| held.version(namespace, key) != Some(0));
+        if let Some(earlier) = self.0.earlier_values() {
+            keys.extend(earlier.keys(namespace).cloned());
+            keys.retain(|key| earlier.version(namespace, key) != Some(0));
             keys.sort_unstable();
             keys.dedup();
             keys.truncate(limit);
         }
         Ok(keys)
+    }
+
+    fn key_holders_below(&self, path: &NamespacePath, keys: &[&ConfigKey]) -> KeyHolders {
+        // An earlier value can be that of a key that was deleted before the node started.
+        if self.0.earlier_values().is_some() {
+            return KeyHolders::Any;
+        }
+        let holders = self.0.indexes().key_names.holders_below(path, keys);
+        holders.map_or(KeyHolders::Any, KeyHolders::Only)
     }
 
     fn has_key_with_prefix(&self, namespace: &NamespacePath, prefix: &str) -> Result<bool, ReadError> {
@@ -412,6 +445,10 @@ impl<R: RowSource> StateView for View<R> {
     }
 
     fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, ReadError> {
+        self.0.get_record(Family::State, &keys::request_key(id))
+    }
+
+    fn shared_request(&self, id: &RequestId) -> Result<Option<Arc<PublishRequest>>, ReadError> {
         self.0.get_record(Family::State, &keys::request_key(id))
     }
 
@@ -475,7 +512,7 @@ mod tests {
             });
             let rows = dump(&store);
             let row = keys::entry_key(&namespace, &name);
-            assert_eq!(rows.iter().any(|(_, key, _)| *key == row), has_row, "{entry:?}");
+            assert_eq!(rows.iter().any(|(_, key, _)| key[..] == row[..]), has_row, "{entry:?}");
         }
     }
 
@@ -537,6 +574,7 @@ mod tests {
                 actor: Actor::new(dan),
                 digest: rejected.digest,
                 comment: None,
+                is_kubernetes_login: false,
             }),
             verdict: None,
         }));

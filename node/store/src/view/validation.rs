@@ -5,7 +5,7 @@ use std::sync::Arc;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::publish_request::PublishRequest;
-use confman_core::rollout::{HeldValues, Rollout};
+use confman_core::rollout::{EarlierValues, Rollout};
 use confman_core::schema_changes::SchemaChanges;
 use confman_core::snapshot::{NamespaceMap, RolloutSnapshot, Snapshot};
 use confman_core::validation_error::ReadFailure;
@@ -97,7 +97,7 @@ impl RolloutSnapshot for SnapshotView<'_> {
         Self::stored_rollout(self, path)
     }
 
-    fn with_held_values<T>(&self, held: Option<HeldValues>, read: impl FnOnce() -> T) -> T {
-        Self::with_held_values(self, held, read)
+    fn with_earlier_values<T>(&self, earlier: Option<EarlierValues>, read: impl FnOnce() -> T) -> T {
+        Self::with_earlier_values(self, earlier, read)
     }
 }

@@ -1,7 +1,7 @@
 //! Flips one bit or truncates one file at random, then opens the volume as a node does.
 //!
 //! The volume must either return exactly what was written or be rejected with advice on what to do. It must never
-//! return other data or lose a vote or an entry. `make corruption` runs more cases.
+//! return other data or lose a vote or an entry. `make suite NAME=corruption` runs more cases.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -236,7 +236,7 @@ fn env_number(name: &str) -> Option<u64> {
 #[tokio::test]
 async fn corrupt_volume_reads_correctly_or_is_rejected() {
     let cases = env_number("FLIPS").unwrap_or(DEFAULT_CASES);
-    // The same corruptions on every run, unless `make corruption` sets another seed.
+    // The same corruptions on every run, unless `make suite NAME=corruption` sets another seed.
     let seed = env_number("SEED").unwrap_or(1);
     eprintln!("SEED={seed}");
     let (pristine, copy) = (temp_dir(), temp_dir());

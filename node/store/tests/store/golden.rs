@@ -1,7 +1,7 @@
 //! Pins the bytes of every record and key, so that old disks and old peers stay readable.
 //!
-//! `CONFMAN_UPDATE_GOLDEN=1 cargo test -p confman-store golden` writes the files of *new* records. A changed file means
-//! a broken format: give the record a new kind, tag or cluster version instead.
+//! `CONFMAN_UPDATE_GOLDEN=1 cargo test -p confman-store golden` writes the files of new records. A changed file means a
+//! broken format: give the record a new kind, tag or cluster version instead.
 
 mod keys;
 mod unsettled;
@@ -69,6 +69,8 @@ fn stem(kind: Kind) -> &'static str {
         Kind::AppliedSpec => "applied-spec",
         Kind::Comment => "comment",
         Kind::ManagedKeys => "managed-keys",
+        Kind::SharedChange => "shared-change",
+        Kind::LedgerQueue => "ledger-queue",
         Kind::SettingsRecord => "settings-record",
         Kind::Draft => "draft",
         Kind::StoredSchema => "stored-schema",
@@ -98,7 +100,7 @@ struct Golden {
 }
 
 fn golden_dir() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden")
+    PathBuf::from("tests/golden")
 }
 
 impl Golden {

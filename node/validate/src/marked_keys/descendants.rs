@@ -3,9 +3,8 @@
 //! The root may have thousands of them. Each key's answer is therefore remembered as a count of the schemas that mark
 //! it, and a changed binding only adds to these counts or subtracts from them.
 //!
-//! A schema *marks* a key by declaring it encrypted or sensitive, and a *binding* is one namespace's use of a schema.
-//! If the schema of `/shop/eu` marks `password`, the value that it inherits from `/shop` is a secret in `/shop` too. An
-//! *answer* is the remembered result for one key.
+//! A schema *marks* a key by declaring it encrypted or sensitive. If the schema of `/shop/eu` marks `password`, the
+//! value that it inherits from `/shop` is a secret in `/shop` too. An *answer* is the remembered result for one key.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -47,7 +46,9 @@ struct State {
     /// Each distinct schema's marks, with the number of its bindings.
     distinct: BTreeMap<Digest, (Arc<SecretMarks>, usize)>,
     answers: BTreeMap<Box<str>, Tally>,
-    /// Changes whenever one of the `answers` does.
+    /// The memory of `answers`.
+    bytes: usize,
+    /// Changes whenever one of the `answers` does, or is forgotten.
     revision: u64,
 }
 
@@ -111,9 +112,24 @@ impl DescendantMarks {
             tally.count(key, marks, 1);
         }
         let mut state = RwLockUpgradableReadGuard::upgrade(state);
-        state.answers.insert(key.into(), tally);
-        self.answer_bytes.fetch_add(ANSWER_BYTES + key.len(), Ordering::Relaxed);
+        if state.answers.insert(key.into(), tally).is_none() {
+            let bytes = ANSWER_BYTES + key.len();
+            state.bytes += bytes;
+            self.answer_bytes.fetch_add(bytes, Ordering::Relaxed);
+        }
         tally.to_rules()
+    }
+
+    /// Forgets all answers if they take more than `max_bytes`. Returns the memory of those that remain.
+    pub(super) fn forget_answers_above(&self, max_bytes: usize) -> usize {
+        let mut state = self.state.write();
+        if state.bytes > max_bytes {
+            state.answers.clear();
+            state.bytes = 0;
+            // A change to a forgotten answer would go unnoticed, so no view that was rendered with one may stay cached.
+            state.revision = NEXT_REVISION.fetch_add(1, Ordering::Relaxed);
+        }
+        state.bytes
     }
 
     /// Lists the subtrees of `owner` whose marks may differ in `view`. `None` if no update is needed.

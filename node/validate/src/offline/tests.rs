@@ -1,6 +1,7 @@
 //! Tests that an offline cluster applies the nodes' rules.
 
 mod breaks;
+mod marks;
 
 use confman_core::access::Role;
 use confman_core::namespace::{Governance, SchemaBinding, WarningMode};

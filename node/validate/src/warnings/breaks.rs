@@ -1,8 +1,9 @@
-//! Helps to find the *breaks* of a change: the blocking warnings that refuse it unless `workflow.warnings` is set.
+//! Helps to find the breaks of a change, which refuse it unless `workflow.warnings` is set.
 //!
 //! Every write passes through here, so `may_break_readers` rules most of them out without computing their effect. The
 //! verdict records no revision for this check, so that concurrent writers of new keys do not outdate each other.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use confman_core::effect::inheriting_descendants;
@@ -72,9 +73,11 @@ impl Validator {
 
         let mut related = inheritance_layers(view.namespaces(), namespace);
         related.extend(descendants.iter().map(|it| it.path.clone()));
-        let written = values.iter().filter_map(|(key, value)| value.map(|_| *key)).collect();
-        for namespace in &related {
-            if !find_overlaps(view, namespace, &written)?.is_empty() {
+        let written: Vec<&ConfigKey> = values.iter().filter_map(|(key, value)| value.map(|_| *key)).collect();
+        let holders = LazyCell::new(|| view.key_holders_below(namespace, &written));
+        for other in &related {
+            let may_overlap = !other.is_below(namespace) || holders.may_include(other);
+            if may_overlap && !find_overlaps(view, other, &written)?.is_empty() {
                 return Ok(true);
             }
         }

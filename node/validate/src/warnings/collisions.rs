@@ -10,6 +10,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::setting_name::FOLDER_SEPARATOR;
 use confman_core::snapshot::Snapshot;
+use confman_core::text::SmolStr;
 use confman_core::warning::Warning;
 use confman_formats::write::object::can_merge;
 
@@ -23,20 +24,23 @@ const MAX_PROBES: usize = 64;
 pub(super) fn find_overlaps<V: Snapshot>(
     view: &V,
     namespace: &NamespacePath,
-    written: &BTreeSet<&ConfigKey>,
+    written: &[&ConfigKey],
 ) -> Result<Vec<(ConfigKey, ConfigKey)>, V::Error> {
     let listed = (written.len() > MAX_PROBES).then(|| view.live_keys(namespace, "", usize::MAX));
     let listed: Option<BTreeSet<ConfigKey>> = listed.transpose()?.map(BTreeSet::from_iter);
 
     let mut overlaps = Vec::new();
     for &key in written {
-        let prefix = format!("{key}{FOLDER_SEPARATOR}");
+        let prefix: SmolStr = [key.as_str(), FOLDER_SEPARATOR].into_iter().collect();
         let mut others = match &listed {
             Some(listed) => {
                 let later = listed
                     .range(key..)
                     .take_while(|it| it.as_str().starts_with(key.as_str()));
-                later.filter(|it| it.as_str().starts_with(&prefix)).cloned().collect()
+                later
+                    .filter(|it| it.as_str().starts_with(prefix.as_str()))
+                    .cloned()
+                    .collect()
             }
             None => view.live_keys(namespace, &prefix, usize::MAX)?,
         };
@@ -63,12 +67,15 @@ impl Validator {
     ) -> Result<Vec<Warning>, V::Error> {
         let written: BTreeSet<&ConfigKey> = puts.iter().map(|put| put.key).collect();
         let layers = effect.own_view().layers().map(|layer| (&layer.path, effect.own_view()));
+        let keys: Vec<&ConfigKey> = written.iter().copied().collect();
+        let holders = view.key_holders_below(effect.own_view().path(), &keys);
         let descendants = effect.descendants().iter().map(|it| (it.path(), it));
+        let descendants = descendants.filter(|(path, _)| holders.may_include(path));
 
         let (mut warnings, mut warned) = (Vec::new(), BTreeSet::new());
         // A key of another namespace first meets the change in the lower of the two views.
         for (namespace, reached) in layers.chain(descendants) {
-            for (key, other) in find_overlaps(view, namespace, &written)? {
+            for (key, other) in find_overlaps(view, namespace, &keys)? {
                 let Some(put) = puts.iter().find(|put| *put.key == key && !warned.contains(&key)) else {
                     continue;
                 };

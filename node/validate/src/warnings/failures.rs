@@ -1,9 +1,9 @@
 //! Warns about a value that repeats a change which has failed.
 //!
 //! For example, a line in a file crashed the canary, and the next request edits another line but keeps the bad one. A
-//! failure is found in one of three places. While a rollout still withholds the change, it is in the key's *stack*: the
-//! values that readers can have, newest first, each called a *layer*. Afterwards the key's entry remembers it
-//! (`past_failures`). And `undone_warning` recognises an automatic undo from the key's versions.
+//! failure is found in one of three places. While a rollout still withholds the change, it is in the key's stack.
+//! Afterwards the key's entry remembers it (`past_failures`). And `undone_warning` recognises an automatic undo from
+//! the key's versions.
 //!
 //! `Remains` says which parts of the failed change a value has kept, and which it has edited.
 

@@ -1,10 +1,7 @@
 //! Warns about a Consul folder that holds an ancestor's keys and is also a namespace, and shows the reviewers of its
 //! handover what readers will get.
 //!
-//! For Consul's clients, the path `a/http/rule` can be the nested key `http/rule` of `/a`, or the key `rule` of
-//! `/a/http`. If `/a/http` was created while `/a` had such keys, `/a` (the *holder*) keeps answering for the folder.
-//! The *handover* is the request that deletes the last of them from `/a`, after which readers get the values of
-//! `/a/http`. `confman_core::folder_owner` has the rules.
+//! [`confman_core::folder_owner`] has the rules for a folder, its holder and the handover.
 
 use std::collections::BTreeSet;
 

@@ -29,13 +29,10 @@ fn own_keys_warning(request: &PublishRequest, effect: &Effect) -> Option<Warning
     let is_inherited = |key: &&ConfigKey| effect.own_view().key(key).and_then(KeyEffect::after).is_some();
     let deletions = request.effective_changes().filter(|change| change.value.is_none());
     let keys: Vec<_> = deletions.map(|change| change.key).filter(is_inherited).collect();
-    let urls = summarise_names(
-        keys.iter()
-            .map(|key| format!("/api/v1/config{}", request.namespace.join(key))),
-    );
+    let paths = summarise_names(keys.iter().map(|key| request.namespace.join(key)));
     let message = format!(
-        "only the effective view inherits a value instead. Projections without effective: true lose what is deleted, and \
-         readers get 404 for {urls}"
+        "this removes an override. Applications that read inherited values get the inherited one. Those that read only \
+         this namespace's own keys, such as a projection without effective: true, get no value at all for {paths}"
     );
     Some(Warning::new(Warning::OWN_KEY_REMOVED, keys.first()?, message))
 }

@@ -3,7 +3,7 @@
 //!
 //! Only new problems are reported, so updating a key whose name is already invalid raises no warning.
 //!
-//! Such a problem is a *break* if it is new to a projection. No namespace declares that it is read as dotenv over HTTP,
+//! Such a problem is a break if it is new to a projection. No namespace declares that it is read as dotenv over HTTP,
 //! and files and Consul trees are ordinary values. So that view breaks only if it renders today, and a new key contests
 //! the name of an existing one.
 

@@ -1,9 +1,8 @@
 //! Advisory warnings about a change after which a standby change cannot be activated, or no longer reaches a namespace.
 //!
-//! Such a change *disarms* the standby change, which the code also calls a *switch*. For example, a kill switch was
-//! approved to take `rate-limit` from 1000 to 10. Publishing 2000 replaces the value that its reviewers saw (its
-//! *base*), so it must be submitted again. A new override of `rate-limit` in a descendant leaves it usable, but keeps
-//! it from that descendant.
+//! Such a change *disarms* the standby change. For example, a kill switch was approved to take `rate-limit` from 1000
+//! to 10. Publishing 2000 replaces the value that its reviewers saw (its base), so it must be submitted again. A new
+//! override of `rate-limit` in a descendant leaves it usable, but keeps it from that descendant.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

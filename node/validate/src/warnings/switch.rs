@@ -1,10 +1,10 @@
 //! Finds the keys that override a setting of a standby change: in any spelling, as a member of an object, or in a Spring
 //! file. Of a secret, only the key is compared.
 //!
-//! A *switch* is a standby change, such as a kill switch, and a *setting* is a name as Spring reads it. If a switch
-//! sets `checkout.enabled` in `/shop`, and `application.yml` in `/shop/eu` has that setting too, an activation does not
-//! reach the Spring clients of `/shop/eu`. `KeyProperties::outranks` has Spring's order of precedence. The public
-//! functions return keys of the switch, and call the overriding key `other` or `key`.
+//! A *switch* is a standby change, such as a kill switch. If a switch sets `checkout.enabled` in `/shop`, and
+//! `application.yml` in `/shop/eu` has that setting too, an activation does not reach the Spring clients of `/shop/eu`.
+//! `KeyProperties::outranks` has Spring's order of precedence. The public functions return keys of the switch, and call
+//! the overriding key `other` or `key`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,7 @@
 //! Advisory warnings about what a change does to the temporary values of its keys, and to those in a rollout.
 //!
-//! Both kinds of values are called *unsettled*; `baseline.rs` defines a key's stack and layers. For example, a request
-//! that copies a file while a temporary fix is in it would make that fix permanent, and a request from an old manifest
-//! would discard a change that is still in its canary.
+//! For example, a request that copies a file while a temporary fix is in it would make that fix permanent, and a
+//! request from an old manifest would discard a change that is still in its canary.
 
 use std::collections::BTreeSet;
 

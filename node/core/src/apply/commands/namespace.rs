@@ -7,4 +7,5 @@ pub(super) mod put_namespace;
 pub(super) mod put_schema;
 pub(super) mod record_delivery;
 pub(super) mod record_managed_keys;
+pub(super) mod record_manual_change;
 pub(super) mod release_namespace;

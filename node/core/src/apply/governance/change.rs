@@ -1,17 +1,19 @@
 //! What creating and updating a config namespace share, for both HTTP and `ConfigNamespace` objects.
 
 use crate::apply::caller::Caller;
+use crate::apply::context::{Lineage, invalid_field};
 use crate::apply::journal::Journal;
 use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
-use crate::namespace::{Claim, ConfigNamespace, NamespaceSettings};
-use crate::outcome::Outcome;
+use crate::namespace::{Claim, ConfigNamespace, NamespaceSettings, admin_end};
+use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::publish_request::{SettingsChange, SettingsScope};
 use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
 use crate::state::Change;
+use crate::webhook::WebhookTarget;
 
 /// The action and digests for the audit event of an applied governance change.
 pub(crate) struct GovernanceAudit {
@@ -37,6 +39,17 @@ impl DesiredNamespace<'_> {
 
     pub(super) fn stamp_digest(&self) -> Option<Digest> {
         self.claim.map(|(_, stamp)| stamp_digest(stamp))
+    }
+
+    /// Rejects a webhook that is not among those `in_force` from a temporary admin, to whom it would go on sending values.
+    /// No stamp covers the webhooks of an object, so RBAC decides who sets those.
+    pub(super) fn check_new_webhooks(&self, in_force: &[WebhookTarget], lineage: &Lineage) -> Result<(), Rejection> {
+        let has_new = self.settings.webhooks.iter().any(|it| !in_force.contains(it));
+        if has_new && self.claim.is_none() && admin_end(lineage, &self.caller.actor).is_some() {
+            let detail = "a webhook would outlast your temporary role; ask a permanent admin to add or change it";
+            return Err(invalid_field("webhooks", detail));
+        }
+        Ok(())
     }
 
     /// Builds the change to submit for approval, on top of the settings `in_force`. `earlier_loosenings` are those of an

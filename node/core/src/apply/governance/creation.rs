@@ -2,8 +2,7 @@
 //!
 //! The creation itself never waits. If a part of the settings needs approval, the namespace is created without that
 //! part, and the request asks for the rest. For example, a new child that would inherit a secret starts without its new
-//! viewers. A *loosening* is a setting that weakens a safeguard, and a *late parent* is a namespace that is created
-//! above existing ones, such as `/shop` after `/shop/eu`.
+//! viewers. A *late parent* is a namespace that is created above existing ones, such as `/shop` after `/shop/eu`.
 
 use std::sync::Arc;
 
@@ -16,11 +15,11 @@ use crate::apply::unsettled::search;
 use crate::audit::AuditAction;
 use crate::cluster_version::{BindingVersion, Feature};
 use crate::deploy_scope::{DEPLOYS_LABEL, DeployScopes};
-use crate::ids::{ConfigKey, NamespacePath};
+use crate::ids::{ConfigKey, NamespacePath, Period};
 use crate::loosening::Loosening;
 use crate::namespace::{
-    ConfigNamespace, Governance, NamespaceSettings, Workflow, effective_retention, effective_workflow,
-    inheritance_chain, iter_lineage,
+    ConfigNamespace, Governance, NamespaceSettings, RoleClock, Workflow, effective_retention, effective_workflow,
+    inheritance_chain, is_authorized_permanently, iter_lineage,
 };
 use crate::outcome::Rejection;
 use crate::principal::Actor;
@@ -33,6 +32,9 @@ use super::request::open_governance_request;
 use super::rules::{self, check_workflow_in_hierarchy, find_loosenings, loosening_needs_approval};
 use super::update::without_loosenings;
 use super::{final_folders, initial_roles};
+
+/// For how long after a namespace its creator can add a parent as if that had come first.
+const PARENT_GRACE: Period = Period::from_secs(10 * 60);
 
 /// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin, accepted deploys and
 /// `workflow.pullRequests` go into a governance request. So does every loosening at a path that was in use before,
@@ -47,6 +49,7 @@ pub(crate) fn create_namespace<V: StateView>(
     let parent = ancestors.first().ok_or(Rejection::ClusterNotInitialised)?;
     let actor = &desired.caller.actor;
     authorize(actor, Action::Govern, ancestors, &parent.path)?;
+    desired.check_new_webhooks(&[], ancestors)?;
     check_path_is_not_key(context, desired.path, ancestors)?;
 
     let governance = &desired.settings.governance;
@@ -59,7 +62,8 @@ pub(crate) fn create_namespace<V: StateView>(
     let has_looser_workflow = has_looser_workflow(context, governance, free_workflow, ancestors)?;
     rules::check_new_schema(context, actor, None, governance)?;
 
-    let is_late_parent = !descendants.is_empty() && context.has(Feature::LateParents);
+    let is_parent = !descendants.is_empty() && context.has(Feature::LateParents);
+    let is_late_parent = is_parent && !is_created_with(context, desired, &descendants)?;
     if !context.has(Feature::LateParents) {
         legacy_check_descendants(context, desired, actor, parent, &descendants)?;
     }
@@ -68,7 +72,7 @@ pub(crate) fn create_namespace<V: StateView>(
         .content_revision(desired.path)
         .map_err(ApplyError::Storage)?;
     let is_recreated = last_use > 0 && context.has(Feature::ComposableSettings);
-    if !is_recreated && !is_late_parent {
+    if !is_recreated && !is_parent {
         check_existing_history(context, desired, ancestors, &descendants)?;
     }
 
@@ -89,14 +93,17 @@ pub(crate) fn create_namespace<V: StateView>(
         schema_bound_at: BindingVersion::default(),
         created_over_keys: false,
         released: None,
+        role_clock: RoleClock::Log(context.time),
     };
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
     rules::check_new_approver_rules(context, None, &lineage_of(&namespace))?;
 
-    let cuts_off_readers = !governance.inherit
+    let cuts_off_readers = !governance.gets_roles_from_above()
         && context.has(Feature::ComposableSettings)
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
-    let is_looser = shortens_all_copies(context, desired, ancestors)? || has_looser_workflow;
+    // A temporary admin could otherwise give themselves a role that outlasts their own.
+    let is_by_temporary_admin = !is_authorized_permanently(ancestors, actor, Action::Govern);
+    let is_looser = shortens_all_copies(context, desired, ancestors)? || has_looser_workflow || is_by_temporary_admin;
     // In these cases every loosening of the inherited settings waits for approval. Otherwise only some roles,
     // `workflow.pullRequests` and accepted deploys do. `reason` is set if anything waits.
     let causes = [
@@ -112,7 +119,7 @@ pub(crate) fn create_namespace<V: StateView>(
     } else {
         let partial = initial_roles::split_initial_roles(context, &lineage_of(&namespace))?;
         if let Some(partial) = &partial {
-            namespace.settings.governance.roles.clone_from(&partial.granted);
+            partial.restrict(&mut namespace.settings.governance);
         }
         let source = namespace.settings.governance.review_rules.pull_requests.take();
         let accepts_deploys = !DeployScopes::from_labels(&namespace.settings.labels).0.is_empty();
@@ -150,6 +157,36 @@ pub(crate) fn create_namespace<V: StateView>(
     change.loosens = reason.followed_by(Some(&Loosening::summarize(&change.loosened))).into();
     let change = GovernanceChange::Settings(change);
     open_governance_request(context, journal, desired.caller, &lineage_of(&namespace), change)
+}
+
+/// Whether a new namespace and its `descendants` are one tree that the caller is creating, as by an apply that starts with
+/// the children. The caller could have created it top down alone, and nobody else has anything in it yet.
+fn is_created_with<V: StateView>(
+    context: &Context<'_, V>,
+    desired: &DesiredNamespace<'_>,
+    descendants: &Lineage,
+) -> ApplyResult<bool, V> {
+    let (view, creator) = (context.view, desired.caller.principal());
+    // Either setting would take something from the descendants that they have already.
+    if !desired.settings.governance.gets_roles_from_above()
+        || !context.has(Feature::TreesInAnyOrder)
+        || view.was_used_below(desired.path).map_err(ApplyError::Storage)?
+    {
+        return Ok(false);
+    }
+
+    for below in descendants {
+        let is_own_and_new = below.created_by == *creator && context.time < PARENT_GRACE.end_from(below.created_at);
+        if !is_own_and_new || view.has_drafts(&below.path).map_err(ApplyError::Storage)? {
+            return Ok(false);
+        }
+        for id in view.open_requests_in(&below.path).map_err(ApplyError::Storage)? {
+            if context.load_request(&id)?.requested_by != *creator {
+                return Ok(false);
+            }
+        }
+    }
+    Ok(true)
 }
 
 /// The workflow with `protectInherited: false`, if a new namespace asks for that and needs no approval for it.
@@ -309,7 +346,7 @@ fn check_existing_history<V: StateView>(
             "{detail}; create it without that setting, then request this change"
         )))?;
     }
-    if has_history && governance.roles.values().any(|subjects| !subjects.is_empty()) {
+    if has_history && governance.subjects().next().is_some() {
         Err(loosening_needs_approval(format!(
             "{} existed before and its history is kept, which the roles would open; create it without roles, then \
              request them",

@@ -1,9 +1,8 @@
 //! Writes the state changes of a governance change that was approved or needs no approval, with one function for each
 //! kind of change.
 //!
-//! A namespace's *claim* names the `ConfigNamespace` object that manages it, and its `governance_stamp` identifies the
-//! spec in force. The state may have changed during the review, so most functions check the change again. The caller
-//! records the returned audit event.
+//! A namespace's `governance_stamp` identifies the spec in force. The state may have changed during the review, so most
+//! functions check the change again. The caller records the returned audit event.
 
 use std::sync::Arc;
 

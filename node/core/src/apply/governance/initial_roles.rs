@@ -8,17 +8,31 @@ use crate::apply::unsettled::{may_have_values, search};
 use crate::cluster_version::Feature;
 use crate::effect::{Edit, is_protected};
 use crate::namespace::{
-    ConfigNamespace, RoleAssignments, grants_new_right, inheritance_chain, is_new_right, iter_lineage,
+    ConfigNamespace, Governance, RoleAssignments, grants_new_right, inheritance_chain, is_new_right, iter_lineage,
 };
 use crate::principal::Principal;
 use crate::secret_access::{grants_new_secret_access, is_new_secret_access};
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 
+use super::rules::is_listed;
+
 /// The roles that take effect immediately, and why the others wait for a second admin.
 pub(crate) struct PartialGrant {
-    pub(crate) granted: RoleAssignments,
+    granted: RoleAssignments,
     pub(crate) reason: StoredText,
+}
+
+impl PartialGrant {
+    /// Takes from `governance` the roles that wait, whether permanent or temporary.
+    pub(crate) fn restrict(&self, governance: &mut Governance) {
+        for (role, subjects) in &mut governance.roles {
+            subjects.retain(|subject| is_listed(&self.granted, *role, subject));
+        }
+        governance.roles.retain(|_, subjects| !subjects.is_empty());
+        let temporary = &mut governance.temporary_roles;
+        temporary.retain(|grant| is_listed(&self.granted, grant.role, &grant.subject));
+    }
 }
 
 /// Splits the roles of the new namespace at the start of `lineage`. Returns `None` if all can be granted immediately.
@@ -32,7 +46,7 @@ pub(crate) fn split_initial_roles<V: StateView>(
     if !context.has(Feature::EffectiveViews) {
         return Ok(None);
     }
-    let (cluster, roles) = (context.cluster()?, &new.settings.governance.roles);
+    let (cluster, roles) = (context.cluster()?, &new.settings.governance.roles_at(context.clock));
     let has_new_readers = grants_new_right(roles, ancestors, Action::ReadPublished)
         || grants_new_secret_access(cluster, ancestors, roles);
     let exposes_secrets = has_new_readers && inherits_secret(context, lineage)?;
@@ -56,7 +70,6 @@ pub(crate) fn split_initial_roles<V: StateView>(
             !reads_secrets && !overrides
         });
     }
-    granted.retain(|_, subjects| !subjects.is_empty());
     Ok(Some(PartialGrant { granted, reason }))
 }
 

@@ -1,14 +1,15 @@
 //! Opens governance requests, and finds or withdraws the earlier ones.
 //!
 //! A *governance request* is a publish request for settings rather than values. The nodes open one when a change has a
-//! *loosening*: a part that weakens a safeguard, such as granting a role. The namespace or cluster record links to its
-//! last such request, so that a repeated stamp finds it instead of opening another. An *admin recovery* is the request
-//! of `recover_admins`, which adds root admins after a delay.
+//! [loosening](crate::loosening::Loosening). The namespace or cluster record links to its last such request, so that a
+//! repeated stamp finds it instead of opening another.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, granting_groups, new_request_id};
+use crate::apply::context::{
+    ApplyError, ApplyResult, Context, Lineage, granting_groups, invalid_field, new_request_id,
+};
 use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{submission_step, withdraw_open_request};
@@ -78,7 +79,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     // Refuse to remove or narrow a rollout while that would give a failed change to applications.
     if let GovernanceChange::Settings(change) = &change
         && context.has(Feature::UnsettledChanges)
-        && change.scope != SettingsScope::Deletion
+        && !change.scope.is_deletion()
     {
         check_rollout_can_go(
             context,
@@ -126,7 +127,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
         waits_for_publisher: false,
         key_states: Vec::new(),
         options: PublishingOptions::default(),
-        is_held: false,
+        is_delayed: false,
         undone: None,
         inheritance: None,
         requirements,
@@ -139,7 +140,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     if request.is_admin_recovery() {
         request.options.publish_at = Some(RecoverAdmins::DELAY.end_from(context.time));
         if !turns_review_on {
-            (request.required_approvals, request.state, request.is_held) = (0, RequestState::Approved, true);
+            (request.required_approvals, request.state, request.is_delayed) = (0, RequestState::Approved, true);
         }
     }
     request.requirements.accepts_more_deploys =
@@ -163,6 +164,8 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     if let Some(effect) = &effect {
         request.record_effect(effect, context.cluster()?);
     }
+
+    record_subtree_requirements(context, &mut request)?;
 
     let are_authors_exempt = request.record_and_check_authors(None, lineage, context.cluster()?);
     // A request that turns review on waits for its new root admins even if its author needs no approval, unless the
@@ -189,6 +192,20 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     Ok(journal.finish(outcome))
 }
 
+fn record_subtree_requirements<V: StateView>(
+    context: &Context<'_, V>,
+    request: &mut PublishRequest,
+) -> ApplyResult<(), V> {
+    request
+        .raise_subtree_requirements(context.view)
+        .map_err(ApplyError::Storage)?;
+    if request.subtree().is_some() && request.requirements.rules.len() > Requirements::MAX_RULES {
+        let detail = "its namespaces have too many different approvers for one request; first delete its children";
+        Err(invalid_field("recursive", detail))?;
+    }
+    Ok(())
+}
+
 fn accepts_more_deploys(request: &PublishRequest, current: &ConfigNamespace) -> bool {
     let Some(change) = request.settings_change() else {
         return false;
@@ -207,6 +224,8 @@ fn link_to_request(
     id: &RequestId,
 ) -> Option<Change> {
     match change {
+        // The link belongs to the request of the object that may still manage the namespace.
+        GovernanceChange::Settings(change) if matches!(change.scope, SettingsScope::RecursiveDeletion(_)) => None,
         GovernanceChange::Settings(_) => Some(Change::PutNamespace(Box::new(ConfigNamespace {
             governance_request: Some(id.clone()),
             ..namespace.clone()

@@ -15,13 +15,13 @@ use super::rules::{check_root_admins, is_listed, settings_audit_change, stronges
 use super::stamp_key::write_stamp_key;
 use crate::access::Role;
 use crate::api_key::ApiKeyRecord;
-use crate::apply::context::{ApplyError, ApplyResult, Context};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::cluster::{ClusterRecord, RecoveryCause};
 use crate::identity::Identity;
-use crate::ids::NamespacePath;
-use crate::namespace::{Claim, ConfigNamespace, RoleAssignments};
+use crate::ids::{NamespacePath, Timestamp};
+use crate::namespace::{Claim, ConfigNamespace, RoleAssignments, TemporaryRole, join_roles};
 use crate::outcome::Rejection;
 use crate::ownership::are_two_people;
 use crate::principal::Principal;
@@ -93,6 +93,7 @@ pub(crate) fn revoke_keys<V: StateView>(
 }
 
 /// Revokes each role that the later state or the manifests do not grant, and each webhook that the later state lacks.
+/// Where they block inherited roles, it sets `inheritRoles: false`, which leaves the recovered values as they are.
 /// Returns the root namespace afterwards.
 pub(crate) fn revoke_grants<V: StateView>(
     context: &Context<'_, V>,
@@ -107,13 +108,20 @@ pub(crate) fn revoke_grants<V: StateView>(
         objects.entry(&object.path).or_default().push(object);
     }
 
-    let limit = |namespace: &ConfigNamespace, limits: &RoleAssignments, appointed: &BTreeSet<Principal>| {
+    let descendants = context.view.namespaces_below(&root.path).map_err(ApplyError::Storage)?;
+    let blocking = find_blocking(command, &descendants);
+
+    let limit = |namespace: &ConfigNamespace, limits: &Grants, appointed: &BTreeSet<Principal>| {
         let mut grants = Grants::of(namespace);
         let before = &namespace.settings.governance.roles;
-        grants.roles = limit_roles(cluster, before, limits);
+        grants.temporary_roles = limit_temporary_roles(cluster, &grants, limits);
+        grants.roles = limit_roles(cluster, before, &limits.roles);
         if namespace.path.is_root() {
-            let admins = choose_root_admins(before, limits, appointed, command.cause, &cluster.identity);
+            let admins = choose_root_admins(before, &limits.roles, appointed, command.cause, &cluster.identity);
             grants.roles.insert(Role::Admin, admins);
+            grants.temporary_roles.retain(|grant| grant.role != Role::Admin);
+        } else {
+            grants.blocks_inherited_roles |= limits.blocks_inherited_roles;
         }
         grants
     };
@@ -123,7 +131,8 @@ pub(crate) fn revoke_grants<V: StateView>(
         if let Some(later) = &command.later_access {
             // A namespace that was deleted grants nothing.
             let limits = later.grants.get(&recovered.path).cloned().unwrap_or_default();
-            let mut grants = limit(&namespace, &limits.roles, later.root_admins());
+            let mut grants = limit(&namespace, &limits, later.root_admins());
+            grants.blocks_inherited_roles |= blocking.contains(&recovered.path);
             grants
                 .webhooks
                 .retain_mut(|webhook| limit_webhook(webhook, &limits.webhooks));
@@ -154,10 +163,25 @@ pub(crate) fn revoke_grants<V: StateView>(
         namespace
     };
 
-    for namespace in context.view.namespaces_below(&root.path).map_err(ApplyError::Storage)? {
-        revoke(&namespace);
+    for namespace in &descendants {
+        revoke(namespace);
     }
     Ok(revoke(&root))
+}
+
+/// Finds the `recovered` namespaces that were later cut off from their parent's roles by a new namespace between the two.
+fn find_blocking<'a>(command: &RecoverCluster, recovered: &'a Lineage) -> BTreeSet<&'a NamespacePath> {
+    let Some(later) = &command.later_access else {
+        return BTreeSet::new();
+    };
+    let paths: BTreeSet<&NamespacePath> = recovered.iter().map(|namespace| &namespace.path).collect();
+    let is_cut_off = |path: &&NamespacePath| {
+        let mut between = path
+            .ancestors()
+            .take_while(|ancestor| !ancestor.is_root() && !paths.contains(ancestor));
+        between.any(|new| later.grants.get(&new).is_some_and(|it| it.blocks_inherited_roles))
+    };
+    paths.iter().copied().filter(is_cut_off).collect()
 }
 
 /// Stops `webhook` from sending what it later no longer did. Returns whether it still had that receiver.
@@ -180,14 +204,19 @@ fn declared_roles(
     namespace: &ConfigNamespace,
     object: Option<&DeclaredRoles>,
     declared: &DeclaredAccess,
-) -> Option<RoleAssignments> {
+) -> Option<Grants> {
     if let Some(object) = object {
-        return Some(object.roles.clone());
+        return Some(Grants {
+            roles: object.roles.clone(),
+            temporary_roles: object.temporary_roles.clone(),
+            blocks_inherited_roles: object.blocks_inherited_roles,
+            webhooks: Vec::new(),
+        });
     }
     (namespace.path.is_root() && namespace.claim.is_none()).then(|| {
-        let mut roles = namespace.settings.governance.roles.clone();
-        roles.insert(Role::Admin, declared.root_admins.clone());
-        roles
+        let mut grants = Grants::of(namespace);
+        grants.roles.insert(Role::Admin, declared.root_admins.clone());
+        grants
     })
 }
 
@@ -218,6 +247,28 @@ fn limit_roles(cluster: &ClusterRecord, recovered: &RoleAssignments, declared: &
                     limited.entry(weaker).or_default().insert(subject.clone());
                 }
             }
+        }
+    }
+    limited
+}
+
+/// The temporary roles that give what both sides allow at each time, beyond the permanent roles that both allow. A role
+/// that is permanent on one side and temporary on the other so gets the end date.
+fn limit_temporary_roles(cluster: &ClusterRecord, recovered: &Grants, limits: &Grants) -> BTreeSet<TemporaryRole> {
+    let all = recovered.temporary_roles.iter().chain(&limits.temporary_roles);
+    let ends: BTreeSet<Timestamp> = all.map(|grant| grant.until).collect();
+    // What both sides list stays, even if it adds nothing, so that an unchanged manifest still matches.
+    let mut limited = &recovered.temporary_roles & &limits.temporary_roles;
+    let permanent = limit_roles(cluster, &recovered.roles, &limits.roles);
+
+    for until in ends.into_iter().rev() {
+        let lasts = |grant: &&TemporaryRole| grant.until >= until;
+        let [before, allowed] =
+            [recovered, limits].map(|side| join_roles(&side.roles, side.temporary_roles.iter().filter(lasts)));
+        let kept = join_roles(&permanent, limited.iter().filter(lasts));
+        for (role, subjects) in limit_roles(cluster, &before, &allowed) {
+            let missing = subjects.into_iter().filter(|subject| !is_listed(&kept, role, subject));
+            limited.extend(missing.map(|subject| TemporaryRole { role, subject, until }));
         }
     }
     limited
@@ -268,18 +319,29 @@ fn write_grants<V: StateView>(
     cluster: &ClusterRecord,
     journal: &mut Journal,
     namespace: &mut ConfigNamespace,
-    Grants { roles, webhooks }: Grants,
+    grants: Grants,
     comment: StoredText,
 ) {
-    let before = &namespace.settings.governance.roles;
-    if strongest_role_by_subject(&roles) == strongest_role_by_subject(before)
-        && secret_grants(cluster, &roles) == secret_grants(cluster, before)
+    let Grants {
+        roles,
+        temporary_roles,
+        blocks_inherited_roles,
+        webhooks,
+    } = grants;
+    let before = &namespace.settings.governance;
+    let starts_blocking = blocks_inherited_roles && before.gets_roles_from_above();
+    if strongest_role_by_subject(&roles) == strongest_role_by_subject(&before.roles)
+        && secret_grants(cluster, &roles) == secret_grants(cluster, &before.roles)
+        && temporary_roles == before.temporary_roles
+        && !starts_blocking
         && webhooks == namespace.settings.webhooks
     {
         return;
     }
     let old_settings = namespace.settings.clone();
     namespace.settings.governance.roles = roles;
+    namespace.settings.governance.temporary_roles = temporary_roles;
+    namespace.settings.governance.inherit_roles &= !starts_blocking;
     namespace.settings.webhooks = webhooks;
     namespace.revision = context.position.index;
     let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::operator(), &namespace.path)

@@ -8,11 +8,11 @@ mod workflow;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) use self::retention::{check_retention, extend_retention, retention_loosening};
-use self::roles::role_loosenings;
 pub(crate) use self::roles::{
     check_new_approver_rules, check_root_admins, has_person, is_listed, root_admins_loosening,
     strongest_role_by_subject,
 };
+use self::roles::{role_loosenings, temporary_role_loosenings};
 use self::schemas::schema_loosening;
 pub(crate) use self::schemas::{check_new_schema, check_schema_exists, check_schema_length, check_schema_references};
 use self::workflow::{channel_loosenings, workflow_loosenings};
@@ -62,7 +62,9 @@ pub(crate) fn check_settings<V: StateView>(
             Governance {
                 owner,
                 inherit: _,
+                inherit_roles: _,
                 roles,
+                temporary_roles,
                 workflow,
                 review_rules,
                 schema,
@@ -89,6 +91,11 @@ pub(crate) fn check_settings<V: StateView>(
     if subjects > Governance::MAX_SUBJECTS {
         let detail = stored_text::too_many_subjects(subjects, Governance::MAX_SUBJECTS);
         return Err(Refusal::invalid_field("roles", detail));
+    }
+    let (given, limit) = (temporary_roles.len(), Governance::MAX_TEMPORARY_ROLES);
+    if given > limit {
+        let detail = format!("it has {given} entries, the limit is {limit}; remove those that have ended");
+        Err(invalid_field("temporaryRoles", detail))?;
     }
 
     check_labels(context, labels)?;
@@ -194,7 +201,9 @@ pub(crate) fn find_loosenings<V: StateView>(
         governance:
             Governance {
                 inherit,
+                inherit_roles,
                 roles,
+                temporary_roles,
                 workflow,
                 review_rules,
                 schema,
@@ -224,6 +233,9 @@ pub(crate) fn find_loosenings<V: StateView>(
     updated.settings.governance.history_retention = *history_retention;
     let lineage = |own| std::iter::once(own).chain(iter_lineage(ancestors));
     let inherits = (before.inherit != *inherit).then(|| stored_text::inherit_changes(before.inherit, *inherit));
+    // Both directions need approval: one lets the ancestors' people in, and the other ends their oversight.
+    let inherits_roles = (before.inherit_roles != *inherit_roles)
+        .then(|| stored_text::inherit_roles_changes(before.inherit_roles, *inherit_roles));
 
     let (old_workflow, new_workflow) = (effective_workflow(lineage(old)), effective_workflow(lineage(&updated)));
     let old_channels = effective_channels(lineage(old));
@@ -253,7 +265,13 @@ pub(crate) fn find_loosenings<V: StateView>(
     };
 
     let roles = role_loosenings(context.cluster()?, &before.roles, roles).into_iter();
-    let lines = roles.chain(inherits).chain(workflow).chain(retention);
+    let temporary = temporary_role_loosenings(context.cluster()?, before, temporary_roles, context.clock);
+    let lines = roles
+        .chain(temporary)
+        .chain(inherits)
+        .chain(inherits_roles)
+        .chain(workflow)
+        .chain(retention);
     Ok(lines
         .map(Loosening::new)
         .chain(schema_loosening(before.schema.as_ref(), schema.as_ref()))

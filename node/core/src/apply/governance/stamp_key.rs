@@ -16,7 +16,8 @@ use crate::stored_text::StoredText;
 pub(crate) fn validate_stamp_key(key: &StampKey, now: Timestamp) -> Result<(), Rejection> {
     let is_id_byte = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
     if !(1..=64).contains(&key.key_id.len()) || !key.key_id.bytes().all(is_id_byte) {
-        return Err(invalid_field("keyId", "it must match [A-Za-z0-9._-]{1,64}"));
+        let detail = "it must be 1 to 64 letters, digits, dots, dashes or underscores";
+        return Err(invalid_field("keyId", detail));
     }
     let is_valid_key = <[u8; 32]>::try_from(key.public_key.as_slice())
         .ok()

@@ -1,18 +1,17 @@
 //! Updates a config namespace. What tightens governance applies immediately; what loosens it opens a governance request.
 //!
-//! The desired settings come from a `ConfigNamespace` object or over HTTP. An object has a *claim*, which names it as
-//! the manager of the namespace, and asks for its whole spec. An HTTP update is *partial* from cluster version 4 on: it
-//! asks only for the fields that it changes.
+//! The desired settings come from a `ConfigNamespace` object or over HTTP. An object has a claim, and asks for its
+//! whole spec. An HTTP update is *partial* from cluster version 4 on: it asks only for the fields that it changes.
 //!
-//! A *loosening* is a change that weakens a safeguard, and its authors cannot approve it. For example, if an update
-//! grants Bob a role and revokes Eve's, Eve loses hers at once, and Bob gets his when another admin approves.
+//! The authors of a loosening cannot approve it. For example, if an update grants Bob a role and revokes Eve's, Eve
+//! loses hers at once, and Bob gets his when another admin approves.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::access::{Action, Role};
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups, invalid_field};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::cluster::ClusterRecord;
@@ -43,6 +42,7 @@ pub(crate) fn update_namespace<V: StateView>(
     let (current, ancestors) = lineage.split_first().ok_or(Rejection::ClusterNotInitialised)?;
     let caller = desired.caller;
     authorize(&caller.actor, Action::Govern, lineage, desired.path)?;
+    desired.check_new_webhooks(&current.settings.webhooks, lineage)?;
     check_update(context, current, desired.settings, ancestors)?;
     if desired.path.is_root() {
         // Adding a second person as root admin turns review on, so an object for `/` must not keep approval off.
@@ -142,6 +142,10 @@ pub(super) fn check_update<V: StateView>(
     )?;
     if after.inherit && !current.settings.governance.inherit {
         super::final_folders::check_new_inheritance(context, path, ancestors)?;
+    }
+    if path.is_root() && after.temporary_roles.iter().any(|grant| grant.role == Role::Admin) {
+        let detail = "a root admin cannot be temporary; grant a weaker role, or admin in a namespace below /";
+        Err(invalid_field("temporaryRoles", detail))?;
     }
     let admins = after.roles.get(&Role::Admin);
     if path.is_root() && before.is_none_or(|before| before.roles.get(&Role::Admin) != admins) {

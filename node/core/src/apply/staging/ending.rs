@@ -1,14 +1,12 @@
 //! Removes a change that has expired or was undone from the ledgers, as if it had never been published.
 //!
-//! A *ledger* is a rollout's list of unfinished changes. The versions that an undo or expiry writes do not go through
-//! the stages. Instead the ended change's entry is deleted, and whatever it had overwritten is withheld again in its
-//! old state. For example, when a temporary fix of a failed value expires, readers return to the last good value rather
-//! than to the failed one. If the ending exposes a value that no stage has tested, the running changes return to the
-//! queue.
+//! The versions that an undo or expiry writes do not go through the stages. Instead the ended change's entry is
+//! deleted, and whatever it had overwritten is withheld again in its old state. For example, when a temporary fix of a
+//! failed value expires, readers return to the last good value rather than to the failed one. If the ending exposes a
+//! value that no stage has tested, the running changes return to the queue.
 //!
-//! A change is *served* while some readers have it, and *hidden* while a later temporary value overrides one of its
-//! keys. `step_back` returns the served changes to the queue. `mark_switched` records that readers may get other values
-//! from this log index on.
+//! `step_back` returns the served changes to the queue. `mark_switched` records that readers may get other values from
+//! this log index on.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +17,7 @@ use crate::cluster_version::Feature;
 use crate::deploy::{DeployRecord, written_together};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::proposal::Command;
-use crate::rollout::{HeldState, Rollout, WithheldChange, governing_rollout};
+use crate::rollout::{ChangeState, Rollout, WithheldChange, governing_rollout};
 use crate::rollout_settings::RolloutScope;
 use crate::state::{Change, StateView};
 use crate::stored_text;
@@ -141,9 +139,6 @@ impl Ending<'_> {
     }
 
     /// Stops the requests that list a value of the ended change, since only their other keys would be served.
-    ///
-    /// A request *lists* a value if it names the key with the value that it already has, as each edit of a `ConfigSet`
-    /// does.
     fn stop_incomplete_requests<V: StateView>(
         &self,
         context: &Context<'_, V>,
@@ -164,7 +159,7 @@ impl Ending<'_> {
         let above = governing_rollout(inheritance_chain(iter_lineage(&lineage)).skip(1));
         let listed_above = above.map_or_default(|(_, above)| above.indexes(|_| true));
         let cause = stored_text::lists_undone_values(&self.ended.name()).into();
-        rollout.withdraw(&(&incomplete - &listed_above), &HeldState::Failed(cause), index);
+        rollout.withdraw(&(&incomplete - &listed_above), &ChangeState::Failed(cause), index);
         Ok(())
     }
 
@@ -185,9 +180,12 @@ impl Ending<'_> {
             // fails in its place.
             let mut needs = entry.needs.iter();
             let carries_it = needs.any(|(key, needed)| *needed == ended.index && entry.versions.contains_key(key));
-            if carries_it && entry.is_queued() && !entry.is_activation() && matches!(state, Some(HeldState::Failed(_)))
+            if carries_it
+                && entry.is_queued()
+                && !entry.is_activation()
+                && matches!(state, Some(ChangeState::Failed(_)))
             {
-                entry.state = HeldState::Failed(stored_text::carries_failed_values(&ended.name()).into());
+                entry.state = ChangeState::Failed(stored_text::carries_failed_values(&ended.name()).into());
                 entry.failed_at = Some(index);
             }
         }
@@ -195,7 +193,7 @@ impl Ending<'_> {
         // passed the stages, or are urgent too.
         let is_hidden =
             |entry: &WithheldChange| entry.is_running() && entry.index < ended.index && entry.shares_key_with(ended);
-        state == Some(HeldState::Running) && !ended.is_urgent && rollout.changes.iter().any(is_hidden)
+        state == Some(ChangeState::Running) && !ended.is_urgent && rollout.changes.iter().any(is_hidden)
     }
 
     /// Before cluster version 5, a ledger forgot which change an accepted one had covered, and whether it had failed. So
@@ -204,7 +202,7 @@ impl Ending<'_> {
         let mut restore = self.restore.change.clone();
         restore.request_id.clone_from(&self.ended.request_id);
         if self.ended.is_temporary() {
-            restore.state = HeldState::Failed(stored_text::restores_unproven_value().into());
+            restore.state = ChangeState::Failed(stored_text::restores_unproven_value().into());
         }
         rollout.enqueue(restore);
     }

@@ -3,15 +3,14 @@
 //! A cluster below version 5 still runs this code, and old log entries must replay to the same state, so its results
 //! must not change. `upgrade_ledgers` converts its records for the current code.
 //!
-//! A *ledger* (`Rollout`) lists the published changes that a namespace's rollout still withholds, each under the log
-//! index of its publish. An entry's `versions` are those that readers get instead, with 0 for no value. `source` is the
-//! namespace whose keys the command writes, and the *targets* are those whose ledgers it concerns. `relates_keys` is
-//! true if a schema relates keys to each other, so that leaving one change out can make another invalid.
+//! An entry's `versions` are those that readers get instead, with 0 for no value. `source` is the namespace whose keys
+//! the command writes, and `targets` are those whose ledgers it concerns. `relates_keys` is true if a schema relates
+//! keys to each other, so that leaving one change out can make another invalid.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::rows::{put_rollout, retain_held_versions, written_namespace};
+use super::rows::{put_rollout, retain_earlier_versions, written_namespace};
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::effect::{inheriting_descendants, spring_may_merge};
 use crate::entry::Version;
@@ -19,7 +18,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, iter_lineage};
 use crate::proposal::Command;
 use crate::publish_request::{PublishRequest, RequestState, StepKind};
-use crate::rollout::{HeldState, Rollout, WithheldChange, governing_rollout, waits_for_ancestor};
+use crate::rollout::{ChangeState, Rollout, WithheldChange, governing_rollout, waits_for_ancestor};
 use crate::state::{Change, StateView};
 use crate::unsettled::rollouts_around;
 
@@ -57,7 +56,7 @@ pub(super) fn stage_changes<V: StateView>(
     }
 
     let publish = Publish::from_rows(context, command, &source, changes, relates_keys)?;
-    let (mut updated, mut oldest_held) = (Vec::new(), BTreeMap::<ConfigKey, u64>::new());
+    let (mut updated, mut oldest_served) = (Vec::new(), BTreeMap::<ConfigKey, u64>::new());
     for target in targets {
         let written = changes
             .iter()
@@ -70,18 +69,20 @@ pub(super) fn stage_changes<V: StateView>(
 
         publish.add_to(context, &namespace.path, &mut rollout)?;
         if let Some(request) = &ended {
-            end_held_values(context, request, &mut rollout)?;
+            end_earlier_values(context, request, &mut rollout)?;
         }
         publish.start_if_urgent(context, namespace, &mut rollout)?;
 
         // Retention must keep the versions that the rollout holds, and those that temporary ones return to.
-        let held = rollout.changes.iter().filter(|it| it.namespace == source);
-        for (key, number) in held.flat_map(|it| &it.versions).filter(|(_, number)| **number > 0) {
+        let withheld = rollout.changes.iter().filter(|it| it.namespace == source);
+        for (key, number) in withheld.flat_map(|it| &it.versions).filter(|(_, number)| **number > 0) {
             let is_written = publish.change.versions.contains_key(key);
-            let held = is_written.then(|| context.view.version(&source, key, *number));
-            let held = held.transpose().map_err(ApplyError::Storage)?.flatten();
-            let number = held.and_then(|it| it.expiry).map_or(*number, |it| it.returns_to.max(1));
-            let oldest = oldest_held.entry(key.clone()).or_insert(number);
+            let earlier = is_written.then(|| context.view.version(&source, key, *number));
+            let earlier = earlier.transpose().map_err(ApplyError::Storage)?.flatten();
+            let number = earlier
+                .and_then(|it| it.expiry)
+                .map_or(*number, |it| it.returns_to.max(1));
+            let oldest = oldest_served.entry(key.clone()).or_insert(number);
             *oldest = (*oldest).min(number);
         }
 
@@ -93,19 +94,19 @@ pub(super) fn stage_changes<V: StateView>(
         }
     }
 
-    retain_held_versions(changes, &oldest_held);
+    retain_earlier_versions(changes, &oldest_served);
     changes.extend(updated);
     Ok(())
 }
 
 /// Ends the temporary values of `request` for the readers that still get them, because what replaced them is withheld.
-fn end_held_values<V: StateView>(
+fn end_earlier_values<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
     rollout: &mut Rollout,
 ) -> ApplyResult<(), V> {
     let mut has_switched = false;
-    for held in rollout
+    for withheld in rollout
         .changes
         .iter_mut()
         .filter(|it| it.namespace == request.namespace)
@@ -117,8 +118,8 @@ fn end_held_values<V: StateView>(
             let is_later = request
                 .steps
                 .last()
-                .is_some_and(|it| it.position.index < held.first_index);
-            if let Some(number) = held
+                .is_some_and(|it| it.position.index < withheld.first_index);
+            if let Some(number) = withheld
                 .versions
                 .get_mut(change.key)
                 .filter(|it| is_later && replaces_it(it))
@@ -157,7 +158,7 @@ fn follow_settings<V: StateView>(context: &Context<'_, V>, namespace: &mut Confi
             rollout.clone()
         }
     };
-    rollout.stop(&HeldState::Queued, index);
+    rollout.stop(&ChangeState::Queued, index);
     namespace.rollout = Some(Arc::new(rollout));
     Ok(())
 }
@@ -178,7 +179,7 @@ fn inherited_changes<V: StateView>(
     }
     let changes = rollout.changes.into_iter();
     let inherited = changes.filter(|it| it.namespace == *path || path.is_below(&it.namespace));
-    let state = || HeldState::Queued;
+    let state = || ChangeState::Queued;
     Ok(inherited.map(|it| WithheldChange { state: state(), ..it }).collect())
 }
 
@@ -289,12 +290,12 @@ impl Publish {
             return Ok(());
         }
         let mut change = self.change.clone();
-        let held_keys: BTreeSet<_> = rollout.changes.iter().flat_map(WithheldChange::keys).collect();
+        let withheld_keys: BTreeSet<_> = rollout.changes.iter().flat_map(WithheldChange::keys).collect();
         // Removing an override must not reveal a value that an ancestor's rollout withholds.
         let source = context.lineage(&change.namespace)?;
         let mut is_visible = !change.finals.is_empty() || governing_rollout(iter_lineage(&source)).is_some();
         for key in change.versions.keys() {
-            is_visible = is_visible || held_keys.contains(key) || !self.is_overridden(context, path, key)?;
+            is_visible = is_visible || withheld_keys.contains(key) || !self.is_overridden(context, path, key)?;
         }
         if !is_visible {
             return Ok(());
@@ -360,7 +361,7 @@ impl Publish {
                 && it.keys().any(|key| undone.versions.contains_key(key))
         });
         if rollout.running().is_empty() || reveals_value || (self.relates_keys && !is_live) {
-            rollout.stop(&HeldState::Queued, index);
+            rollout.stop(&ChangeState::Queued, index);
         } else {
             rollout.mark_switched(index);
         }
@@ -400,7 +401,7 @@ pub(in crate::apply) fn upgrade_ledgers<V: StateView>(view: &V) -> Result<Vec<Ch
             continue;
         };
         for change in &mut rollout.changes {
-            change.bases = change.versions.clone().into();
+            change.bases = change.versions.clone();
             if let Some(id) = change
                 .request_id
                 .as_ref()

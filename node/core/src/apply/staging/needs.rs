@@ -2,12 +2,9 @@
 //! and it must not bring back their values after they have failed.
 //!
 //! A request can build on an earlier change in two ways. It *lists* that change's value if it repeats the key
-//! unchanged, as each edit of a `ConfigSet` does. It *carries* the change if it writes a new value that keeps its
-//! edits, such as the next edit of the same file. Either way, the earlier change goes into `needs`. If the request also
-//! replaces a part of it, as a fix does, it goes into `corrects` too.
-//!
-//! A key's *stack* lists its changes that are temporary or still in a rollout, newest first, above its last settled
-//! value. A *layer* is what one of them has made of the key.
+//! unchanged, as each edit of a `ConfigSet` does. Or it writes a new value that carries the change, such as the next
+//! edit of the same file. Either way, the earlier change goes into `needs`. If the request also replaces a part of it,
+//! as a fix does, it goes into `corrects` too.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,12 +1,11 @@
 //! Enters a published change into the ledger of each rollout whose readers it can reach.
 //!
-//! A *ledger* is a rollout's list of unfinished changes, and its *owner* is the namespace that has the rollout.
 //! `Publish::from_rows` describes the change once, and `enter` is then called for each ledger above, at and below its
-//! namespace. A descendant that has its own value of a key is *shielded* from the change, unless that value can still
-//! go away, as a temporary one does. An *applied* deploy is one that the pods of its `ConfigMap` have already.
+//! namespace. A descendant that has its own value of a key is shielded from the change, unless that value can still go
+//! away, as a temporary one does.
 //!
 //! The *governor* is the rollout that decides for HTTP readers where the change is published: that namespace's own, or
-//! the nearest one that it inherits from. To *accept* a change is to make it part of the last good values.
+//! the nearest one that it inherits from.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -21,7 +20,7 @@ use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::proposal::{Command, PublishDeploy};
 use crate::rollout::{Rollout, WithheldChange, governing_rollout};
 use crate::rollout_settings::RolloutScope;
-use crate::state::{Change, StateView};
+use crate::state::{Change, KeyHolders, StateView};
 use crate::unsettled::{History, Stack, Withheld};
 use crate::verdict::ValidatedViews;
 
@@ -32,6 +31,8 @@ pub(super) struct Publish<'a> {
     governor: Option<NamespacePath>,
     /// The keys that reach a descendant despite its override, because they are final or Spring may merge them.
     unshielded_keys: BTreeSet<ConfigKey>,
+    /// The descendants that may override a key.
+    holders: KeyHolders,
     /// For each key, the log index of the temporary change that has the same value, if any.
     repeats: BTreeSet<Option<u64>>,
     validated: Option<&'a ValidatedViews>,
@@ -62,6 +63,7 @@ impl<'a> Publish<'a> {
             change: WithheldChange::new(source.clone(), index),
             governor: governing_rollout(iter_lineage(&lineage)).map(|(owner, _)| owner.path.clone()),
             unshielded_keys: BTreeSet::new(),
+            holders: KeyHolders::Any,
             repeats: BTreeSet::new(),
             validated: command.verdict().and_then(|verdict| verdict.views.as_deref()),
             deploy: None,
@@ -97,6 +99,8 @@ impl<'a> Publish<'a> {
                 find_needs(context, history, withheld, request, &mut publish.change).map_err(ApplyError::Storage)?;
             }
         }
+        let keys: Vec<_> = publish.change.versions.keys().collect();
+        publish.holders = context.view.key_holders_below(source, &keys);
         Ok(publish)
     }
 
@@ -267,9 +271,13 @@ impl<'a> Publish<'a> {
         reach.is_reached = self.governor.is_some() || !self.change.finals.is_empty();
         // Most descendants override none of the keys, and then their ledgers are not needed.
         let withheld = LazyCell::new(|| Withheld::by(lineage.iter().rev()));
+        let between = lineage.iter().take_while(|nearer| nearer.path.is_below(source));
+        let holders: Vec<_> = between
+            .filter(|nearer| self.holders.may_include(&nearer.path))
+            .collect();
         for key in self.change.versions.keys() {
             let mut is_shielded = false;
-            for nearer in lineage.iter().take_while(|nearer| nearer.path.is_below(source)) {
+            for nearer in &holders {
                 if context.live_head(&nearer.path, key)?.is_none() {
                     continue;
                 }

@@ -27,14 +27,14 @@ pub(super) fn written_namespace<'c>(change: &'c Change, path: &NamespacePath) ->
 }
 
 /// Keeps retention from dropping a version that applications are still served. A later publish drops it.
-pub(super) fn retain_held_versions(changes: &mut Vec<Change>, oldest_held: &BTreeMap<ConfigKey, u64>) {
+pub(super) fn retain_earlier_versions(changes: &mut Vec<Change>, oldest_served: &BTreeMap<ConfigKey, u64>) {
     changes.retain_mut(|change| {
         if let Change::PutEntry(entry) = change
-            && let Some(oldest) = oldest_held.get(&entry.key)
+            && let Some(oldest) = oldest_served.get(&entry.key)
         {
             entry.oldest_version = entry.oldest_version.min(*oldest);
         }
         !matches!(change, Change::DeleteVersion { key, number, .. }
-            if oldest_held.get(key).is_some_and(|it| it <= number))
+            if oldest_served.get(key).is_some_and(|it| it <= number))
     });
 }

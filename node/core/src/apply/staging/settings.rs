@@ -1,8 +1,7 @@
 //! Starts, adjusts and ends a namespace's rollout as its settings change.
 //!
-//! The rollout's *ledger* is its list of unfinished changes. Its *scope* says whom it protects: HTTP readers, projected
-//! `ConfigMap`s, both, or nobody if it only watches. An *attempt* is one pass of changes through the stages. A new
-//! ledger starts with the changes that an ancestor's rollout still withholds from the namespace, so that adding a
+//! A ledger's *scope* says whom it protects: HTTP readers, projected `ConfigMap`s, both, or nobody if it only watches.
+//! A new ledger starts with the changes that an ancestor's rollout still withholds from the namespace, so that adding a
 //! rollout releases nothing.
 
 use std::sync::Arc;
@@ -10,7 +9,7 @@ use std::sync::Arc;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::unsettled::check_rollout_can_go;
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
-use crate::rollout::{HeldState, Rollout, WithheldChange, governing_rollout};
+use crate::rollout::{ChangeState, Rollout, WithheldChange, governing_rollout};
 use crate::rollout_settings::RolloutScope;
 use crate::state::StateView;
 
@@ -37,7 +36,7 @@ pub(super) fn follow_settings<V: StateView>(
         && let Some(attempt) = &rollout.attempt
         && plan.position(attempt.stage.as_deref()).is_none()
     {
-        Arc::make_mut(rollout).stop(&HeldState::Queued, context.position.index);
+        Arc::make_mut(rollout).stop(&ChangeState::Queued, context.position.index);
     }
     Ok(())
 }
@@ -136,7 +135,7 @@ fn with_withheld_above<V: StateView>(
                 || (path.is_below(&change.namespace) && namespace.rolls_out_inherited(rollout.scope)))
         {
             rollout.changes.push(WithheldChange {
-                state: HeldState::Queued,
+                state: ChangeState::Queued,
                 deployed_to: None,
                 ..change.clone()
             });

@@ -1,9 +1,8 @@
 //! Advances a request that has gained approvals, from a reviewer or from pull requests. With enough of them it is
 //! published, unless it waits for a publisher, a schedule or a freeze.
 //!
-//! A request is *held* if it has its approvals and only a schedule, a freeze or a check of the forge's teams delays it.
-//! The leader then publishes it later. The *effect* is how it changes the values of its namespace and of those that
-//! inherit from it.
+//! A request is *delayed* if it has its approvals and only a schedule, a freeze or a check of the forge's teams delays
+//! it. The leader then publishes it later.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
@@ -66,13 +65,13 @@ pub(crate) fn advance_request<V: StateView>(
     // the age is 0. At any other time, it waits for the next reading.
     let awaits_teams = age_of_reading(context, &request, lineage)?.is_some_and(|age| age > 0);
     // `hold` covers the schedule and the freezes at or above the namespace. `is_frozen` covers protected descendants.
-    request.is_held = is_ready && (hold.is_some() || awaits_teams || is_frozen(context, &request, effect)?);
+    request.is_delayed = is_ready && (hold.is_some() || awaits_teams || is_frozen(context, &request, effect)?);
     if request.state == RequestState::Approved && request.is_standby() {
         // Audit each rule for machines that an urgent standby change has bypassed.
         record_passed_rules(&mut journal, &request, lineage, &context.cluster()?.identity);
         replace_namesakes(context, &mut journal, &request, lineage)?;
     }
-    if is_ready && !request.is_held {
+    if is_ready && !request.is_delayed {
         let approvers = tally.approvals.approvers;
         publish_automatically(context, &mut journal, &mut request, lineage, approvers, verdict, effect)?;
     }

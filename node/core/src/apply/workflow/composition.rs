@@ -2,8 +2,7 @@
 //!
 //! A request is normally outdated once its key has a newer version than its *base*, the version at submission. It
 //! *composes* with a newer version if it can still be published without overwriting anything that its reviewers missed.
-//! For example, a request based on version 3 survives a temporary version 4 and the expiry that wrote version 5. A
-//! change is *unsettled* while it is temporary, or a rollout has not finished with it.
+//! For example, a request based on version 3 survives a temporary version 4 and the expiry that wrote version 5.
 
 use std::collections::{BTreeMap, BTreeSet};
 

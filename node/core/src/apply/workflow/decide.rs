@@ -1,19 +1,23 @@
 //! Counts a request's approvals under the current policy and roles, and detects when the request's base has changed.
 
+use std::collections::BTreeSet;
+
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace};
 use crate::apply::governance::base::{content_digest, depends_on_revision, weakens_other_rules};
 use crate::apply::governance::deletion::find_occupant;
 use crate::apply::governance::owner::has_other_effect_on_owner;
+use crate::apply::governance::subtree;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::refusal::Refusal;
 use crate::apply::steps::new_step;
 use crate::audit::AuditAction;
+use crate::cluster_version::Feature;
 use crate::effect::Effect;
 use crate::ids::NamespacePath;
-use crate::namespace::{effective_workflow, iter_lineage};
+use crate::namespace::{ConfigNamespace, effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
-use crate::principal::Principal;
+use crate::principal::{Principal, PrincipalKind};
 use crate::publish_request::{PublishRequest, RequestSpec, RequestState, Requirements, StepKind, Subject};
 use crate::reviewers::{Approvals, count_approvals, required_in_confman};
 use crate::stamp::ReviewStatement;
@@ -62,6 +66,9 @@ pub(super) fn recount_approvals<V: StateView>(
     request: &mut PublishRequest,
     lineage: &Lineage,
 ) -> ApplyResult<Approvals, V> {
+    request
+        .raise_subtree_requirements(context.view)
+        .map_err(ApplyError::Storage)?;
     let identity = &context.cluster()?.identity;
     if request.is_unreviewed() && context.has_inactive_key(request)? {
         request.require_review(identity);
@@ -180,6 +187,9 @@ fn stale_base_reason<V: StateView>(
             Ok(has_changed.map(|_| stored_text::other_keys_changed()))
         }
 
+        Subject::Governance(_) if request.subtree().is_some() => {
+            Ok(subtree::is_outdated(context, request)?.then(stored_text::subtree_changed))
+        }
         Subject::Governance(change) => {
             let namespace = context.namespace(&request.namespace)?;
             let revision = namespace.as_ref().map_or(0, |namespace| namespace.revision);
@@ -193,6 +203,9 @@ fn stale_base_reason<V: StateView>(
             {
                 return Ok(Some(stored_text::namespace_no_longer_empty()));
             }
+            if let Some(key) = find_revoked_grantee(context, request, &namespace)? {
+                return Ok(Some(stored_text::grantee_revoked(&key)));
+            }
             let now = content_digest(context, &namespace, change, base)?;
             let has_changed = now != request.digest
                 || weakens_other_rules(request, &namespace)
@@ -200,6 +213,32 @@ fn stale_base_reason<V: StateView>(
             Ok(has_changed.then(stored_text::subject_changed))
         }
     }
+}
+
+/// Finds an API key to which `request` grants a role, and that was revoked after the submission.
+fn find_revoked_grantee<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    namespace: &ConfigNamespace,
+) -> ApplyResult<Option<Principal>, V> {
+    let (Some(change), Some(submission)) = (request.settings_change(), request.steps.first()) else {
+        return Ok(None);
+    };
+    if !context.view.has(Feature::RevokedGrants).map_err(ApplyError::Storage)? {
+        return Ok(None);
+    }
+    let requested = change.applied_to(&namespace.settings);
+    let current: BTreeSet<&Principal> = namespace.settings.governance.subjects().collect();
+    for subject in requested.governance.subjects() {
+        if subject.kind == PrincipalKind::ApiKey
+            && !current.contains(subject)
+            && let Some(key) = context.view.api_key(&subject.name).map_err(ApplyError::Storage)?
+            && key.revoked_at >= Some(submission.at)
+        {
+            return Ok(Some(subject.clone()));
+        }
+    }
+    Ok(None)
 }
 
 /// Closes a request whose base has changed. Publishing it would overwrite an update that no reviewer has seen.

@@ -1,8 +1,7 @@
 //! Moves the end of an activation. That publishes nothing, so it enters no rollout and replaces no version.
 //!
-//! An *activation* is the expiring request that the use of a standby change publishes. Activating the same standby
-//! change again extends it, provided that readers still get its values. If a later change has replaced one of them and
-//! has not failed, the caller publishes a new activation instead.
+//! Activating a standby change again extends its activation, provided that readers still get its values. If a later
+//! change has replaced one of them and has not failed, the caller publishes a new activation instead.
 
 use std::collections::BTreeSet;
 

@@ -3,9 +3,8 @@
 //!
 //! `open_request` resolves each key, decides which keys count as unchanged, validates the rest, and decides whether the
 //! request needs review. An *unchanged* key is listed in the request but gets no new version. That is not simply a
-//! comparison with the live value, because the live value may be *unsettled*: temporary, or not finished with its
-//! rollout. For example, requesting the value that a temporary change has set is a change, since it makes that value
-//! permanent.
+//! comparison with the live value, because the live value may be [unsettled](crate::unsettled::Unsettled). For example,
+//! requesting the value that a temporary change has set is a change, since it makes that value permanent.
 
 use std::collections::BTreeSet;
 
@@ -610,7 +609,7 @@ fn build_request<V: StateView>(
         waits_for_publisher: workflow.waits_for_publisher(),
         key_states: Vec::new(),
         options: spec.options,
-        is_held: false,
+        is_delayed: false,
         undone: None,
         inheritance: None,
         requirements: Requirements::default(),

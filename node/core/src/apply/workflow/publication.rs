@@ -31,6 +31,7 @@ use crate::webhook::WebhookEvent;
 use super::composition::bases_for_audit;
 use super::machine_review::record_passed_rules;
 use super::publish::{Lifetime, NewVersion, publish_version};
+use super::recursive_deletion::empty_subtree;
 
 /// The principal in whose name a request is published.
 #[derive(Clone, Copy)]
@@ -352,7 +353,7 @@ fn apply_governance_change<V: StateView>(
         request,
         lineage,
         publisher,
-        approvers: _,
+        approvers,
         verdict,
         effect,
     } = publication;
@@ -360,6 +361,11 @@ fn apply_governance_change<V: StateView>(
     check_request_reveals_settled_values(context, request, lineage)?;
     check_governance_verdict(context, effect, verdict)?;
     let namespace = lineage.first().ok_or_else(|| namespace_missing_rejection(request))?;
+    if request.subtree().is_some() {
+        // Its events name the state in which they leave the request.
+        request.state = RequestState::Published;
+        empty_subtree(context, journal, request, lineage, (publisher.principal(), &approvers))?;
+    }
     let audit = match change {
         GovernanceChange::Settings(change) => enact::apply_settings(context, journal, namespace, request, change)?,
         GovernanceChange::Entry { key, meta } => enact::apply_entry_meta(context, journal, namespace, key, meta)?,

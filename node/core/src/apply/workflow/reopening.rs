@@ -34,7 +34,7 @@ pub(crate) fn reopen_if_unapproved<V: StateView>(
     if missing == 0 || stale_reason(context, request, effect.as_ref())?.is_some() {
         return Ok(false);
     }
-    (request.state, request.is_held) = (RequestState::PendingReview, false);
+    (request.state, request.is_delayed) = (RequestState::PendingReview, false);
     if request.is_standby() && context.has(Feature::OneActivation) {
         request.temporary.get_or_insert_default().was_reopened = true;
     }

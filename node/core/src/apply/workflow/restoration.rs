@@ -1,8 +1,8 @@
 //! Decides which version an undo or expiry writes for each of its keys.
 //!
-//! Usually that is the value which the undone change replaced. But a later temporary value may *cover* the key. Suppose
+//! Usually that is the value which the undone change replaced. But a later temporary value may hide the key. Suppose
 //! that version 4 is undone while the temporary version 5 is live. The undo then writes the value of version 5 again as
-//! version 6, and records that version 4, *beneath* it, is undone. When the temporary value expires, the key returns to
+//! version 6, and records that version 4, beneath it, is undone. When the temporary value expires, the key returns to
 //! version 3.
 
 use super::publish::Lifetime;

@@ -15,7 +15,7 @@ use crate::apply::steps::new_step;
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::identity::Identity;
-use crate::namespace::{Channel, ConfigNamespace, is_authorized, iter_lineage};
+use crate::namespace::{Channel, ConfigNamespace, effective_channels, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal};
 use crate::proposal::{AuthenticatedReview, Review as ProposedReview, ReviewRequest};
@@ -49,6 +49,8 @@ pub(crate) struct Review<'a> {
     machine: Option<MachineReview>,
     /// Whether the cluster version takes names that differ only in spelling for one person.
     refuses_namesakes: bool,
+    /// Whether a Kubernetes login reviews a request that has no object, which counts as either channel.
+    is_login_without_object: bool,
 }
 
 type ReviewCheck = fn(&Review<'_>) -> Result<(), Rejection>;
@@ -84,7 +86,12 @@ impl<'a> Review<'a> {
         decision: Decision,
     ) -> ApplyResult<Self, V> {
         let identity = &context.cluster()?.identity;
-        let request = context.load_request(&command.request_id)?;
+        let mut request = context.load_request(&command.request_id)?;
+        if !request.state.is_final() {
+            request
+                .raise_subtree_requirements(context.view)
+                .map_err(ApplyError::Storage)?;
+        }
 
         let admits_machines =
             context.has(Feature::MachineReviews) && matches!(decision, Decision::Approve | Decision::Reject);
@@ -96,7 +103,12 @@ impl<'a> Review<'a> {
                 (reviewer, statement.digest, StoredText::comment_of(statement))
             }
             ProposedReview::Authenticated(review) => {
-                let AuthenticatedReview { actor, digest, comment } = review;
+                let AuthenticatedReview {
+                    actor,
+                    digest,
+                    comment,
+                    is_kubernetes_login: _,
+                } = review;
                 check_length("comment", comment.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
                 let namespace = if admits_machines {
                     reviewed_namespace(context, &request, actor)?
@@ -120,7 +132,9 @@ impl<'a> Review<'a> {
             None
         };
 
+        let is_login = matches!(&command.review, ProposedReview::Authenticated(it) if it.is_kubernetes_login);
         Ok(Self {
+            is_login_without_object: is_login && request.review_stamp_binding().is_none(),
             request,
             reviewer,
             digest,
@@ -140,9 +154,16 @@ impl<'a> Review<'a> {
             machine.conflict.clone().map_or(Ok(()), Err)?;
             check_reviewed_digest(self)?;
             // An API key or a certificate has no way through Kubernetes, so only `workflow.channels` closes HTTP to it.
-            return check_channel(&self.lineage, &self.reviewer, true);
+            return self.check_channel(true);
         }
         APPROVAL_CHECKS.iter().try_for_each(|check| check(self))
+    }
+
+    fn check_channel(&self, open_by_default: bool) -> Result<(), Rejection> {
+        if self.is_login_without_object && effective_channels(iter_lineage(&self.lineage)).kubernetes {
+            return Ok(());
+        }
+        check_channel(&self.lineage, &self.reviewer, open_by_default)
     }
 
     pub(crate) fn check_rejecter(&self) -> Result<(), Rejection> {
@@ -178,7 +199,7 @@ impl<'a> Review<'a> {
     }
 
     /// Rejects publishing values during a freeze or before `publishAt`.
-    pub(crate) fn check_not_held<V: StateView>(&self, context: &Context<'_, V>) -> Result<(), Rejection> {
+    pub(crate) fn check_not_delayed<V: StateView>(&self, context: &Context<'_, V>) -> Result<(), Rejection> {
         match self.request.subject {
             Subject::Key(_) if self.request.is_standby() => Err(invalid_field(
                 "standby",
@@ -202,7 +223,7 @@ impl<'a> Review<'a> {
         let action = if is_requester { Action::Submit } else { Action::Rollback };
         authorize(actor, action, &self.lineage, &self.request.namespace)?;
         check_reviewed_digest(self)?;
-        check_channel(&self.lineage, &self.reviewer, true)?;
+        self.check_channel(true)?;
         Ok(granting_groups(actor, action, &self.lineage))
     }
 
@@ -475,5 +496,5 @@ fn check_review_channel(review: &Review<'_>) -> Result<(), Rejection> {
         Channel::Kubernetes => review.request.review_stamp_binding().is_some(),
         Channel::Http => is_governance || can_channel_manage(&review.lineage, &review.reviewer),
     };
-    check_channel(&review.lineage, &review.reviewer, open_by_default)
+    review.check_channel(open_by_default)
 }

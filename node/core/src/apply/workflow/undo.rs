@@ -3,13 +3,9 @@
 //!
 //! The same code serves a person's undo, the operator's automatic undo after a failed rollout, and the expiry of a
 //! temporary change. `check_undo_available` checks the window and the request's own keys. `check_undo_effect` checks
-//! that the undo does no more to inheriting namespaces than was approved. A change is *unsettled* while it is
-//! temporary, or a rollout has not finished with it.
+//! that the undo does no more to inheriting namespaces than was approved.
 //!
-//! The *effect* is how the undo changes the values of its namespace and of those that inherit from it. A descendant is
-//! *protected* if it has `workflow.protectInherited`, so that its own rules apply to the values that it inherits. A
-//! key's *base* is its version before the request. `awaits_expiry` is true for a temporary request that has not ended
-//! yet.
+//! `awaits_expiry` is true for a temporary request that has not ended yet.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

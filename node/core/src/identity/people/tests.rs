@@ -17,7 +17,7 @@ fn identity(settings: Value) -> Identity {
 fn classify(identity: &Identity, login: &Principal, groups: &[&str]) -> String {
     let groups = groups.iter().map(|group| Principal::group(group)).collect();
     match identity.check_person(login, &groups) {
-        Ok(()) => identity.resolve_person(login).name,
+        Ok(()) => identity.resolve_person(login).name.into(),
         Err(reason) => format!("{reason:?}")
             .chars()
             .take_while(char::is_ascii_alphabetic)

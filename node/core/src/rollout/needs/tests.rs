@@ -85,7 +85,7 @@ fn queued_edits_of_one_file_check_no_need_twice() {
     let mut rollout = Rollout::default();
     for index in 1..=60 {
         rollout.changes.push(WithheldChange {
-            versions: [(key(0), index)].into(),
+            versions: [(key(0), index)].into_iter().collect(),
             needs: (1..index).map(|earlier| (key(0), earlier)).collect(),
             ..WithheldChange::new(NamespacePath::root(), index)
         });

@@ -42,6 +42,7 @@ impl Action {
             actor: actor(login),
             digest,
             comment: None,
+            is_kubernetes_login: false,
         };
         let reviewing = |login, request: usize, digest| ReviewRequest {
             request_id: request_id(&id(request)),

@@ -98,6 +98,8 @@ impl Step<'_> {
                 actor,
                 path: path(self.target),
                 expected_revision: self.number("revision"),
+                is_recursive: self.has("recursive"),
+                subtree_digest: self.option("seen").map(|text| Digest::of(text.as_bytes())),
             }),
             "patches" if self.target == "identity" => Command::SetIdentity(SetIdentity {
                 actor,

@@ -2,7 +2,7 @@
 
 use confman_core::namespace::iter_lineage;
 use confman_core::proposal::{Command, MoveRollout, RolloutStep};
-use confman_core::rollout::{Batch, HeldState, Rollout};
+use confman_core::rollout::{Batch, ChangeState, Rollout};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_core::value::ConfigValue;
@@ -45,10 +45,10 @@ pub(super) fn describe_ledger(world: &World, at: &str) -> String {
     let mut states = Vec::new();
     for change in load(world, at).changes {
         states.push(match change.state {
-            HeldState::Queued => "queued",
-            HeldState::Running => "running",
-            HeldState::Paused => "paused",
-            HeldState::Failed(_) => "failed",
+            ChangeState::Queued => "queued",
+            ChangeState::Running => "running",
+            ChangeState::Paused => "paused",
+            ChangeState::Failed(_) => "failed",
         });
         states.extend((change.first_index < change.index).then_some("(merged)"));
         states.extend(change.kept_by.is_some().then_some("(kept)"));
@@ -63,7 +63,7 @@ pub(super) fn describe_baseline(world: &World, at: &str, name: &str, base: &str)
 }
 
 pub(super) fn last_good_value(world: &World, at: &str, name: &str) -> Option<ConfigValue> {
-    let Some(number) = load(world, at).held_values(|_| false).version(&path(at), &key(name)) else {
+    let Some(number) = load(world, at).earlier_values(|_| false).version(&path(at), &key(name)) else {
         return world.live_version(at, name)?.value;
     };
     let version = world.state.version(&path(at), &key(name), number);

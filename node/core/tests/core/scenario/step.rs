@@ -13,7 +13,7 @@ use confman_core::ids::{NamespacePath, Period, RequestId, StandbyName, Timestamp
 use confman_core::namespace::OmittedFields;
 use confman_core::namespace::{
     Channels, Claim, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SOAK_LABEL,
-    SchemaBinding, SchemaReference, WarningMode, Workflow, governance_digest,
+    SchemaBinding, SchemaReference, TemporaryRole, WarningMode, Workflow, governance_digest,
 };
 use confman_core::principal::Principal;
 use confman_core::proposal::{
@@ -173,10 +173,25 @@ impl<'a> Step<'a> {
         })
     }
 
+    /// `temporary=ROLE@SUBJECT@SECONDS,…`
+    fn temporary_roles(&self) -> BTreeSet<TemporaryRole> {
+        let parse = |text: &str| {
+            let parts: Vec<&str> = text.split('@').collect();
+            TemporaryRole {
+                role: Role::try_from(parts[0].to_owned()).expect("a role"),
+                subject: subject(parts[1]),
+                until: seconds(parts[2].parse().expect("seconds")),
+            }
+        };
+        self.list("temporary").into_iter().map(parse).collect()
+    }
+
     pub(super) fn governance(&self) -> Governance {
         let mut governance = Governance {
             owner: self.option("owner").map(str::to_owned),
             inherit: !self.has("alone"),
+            inherit_roles: !self.has("own-roles"),
+            temporary_roles: self.temporary_roles(),
             workflow: self.workflow(),
             schema: self.option("schema").map(|text| match text.split_once('@') {
                 Some((at, revision)) => SchemaBinding::Stored(SchemaReference {
@@ -315,12 +330,15 @@ impl<'a> Step<'a> {
             name,
             ..
         } = self.claim();
+        let governance = self.governance();
         let object = DeclaredRoles {
             path,
             kubernetes_namespace,
             name,
             was_accepted: self.has("accepted"),
-            roles: self.governance().roles,
+            blocks_inherited_roles: !governance.gets_roles_from_above(),
+            roles: governance.roles,
+            temporary_roles: governance.temporary_roles,
         };
         Some(DeclaredAccess {
             root_admins: root_admins.clone(),
@@ -520,6 +538,9 @@ impl<'a> Step<'a> {
             &mut command
         {
             review.verdict = verdict;
+            if let confman_core::proposal::Review::Authenticated(review) = &mut review.review {
+                review.is_kubernetes_login = self.has("login");
+            }
         }
         command
     }

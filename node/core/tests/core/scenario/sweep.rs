@@ -22,6 +22,7 @@ impl Step<'_> {
                         actor: caller(self.who),
                         digest: world.request(self.target).expect("a request").digest,
                         comment: None,
+                        is_kubernetes_login: false,
                     }),
                     verdict: None,
                 },

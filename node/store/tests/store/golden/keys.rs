@@ -13,7 +13,7 @@ use super::Golden;
 /// The source of `keys.rs`, parsed for its declared prefixes and single-byte keys.
 const DECLARATIONS: &str = include_str!("../../../src/keys.rs");
 
-/// Compares a key of each kind with its golden file. `CONFMAN_UPDATE_GOLDEN=1` writes the files of *new* kinds.
+/// Compares a key of each kind with its golden file. `CONFMAN_UPDATE_GOLDEN=1` writes the files of new kinds.
 pub(super) fn check(golden: &mut Golden) {
     let mut seen = BTreeSet::new();
     let mut check = |name: &str, key: &[u8]| {
@@ -55,7 +55,7 @@ fn declared_prefixes() -> BTreeSet<u8> {
         .collect()
 }
 
-fn sample_keys() -> Vec<(&'static str, Vec<u8>)> {
+fn sample_keys() -> Vec<(&'static str, keys::RowKey)> {
     let (namespace, key, request) = (path("/teams/payments"), key("MAX_RETRIES"), request_id("pr-1"));
     let digest = Digest::from_bytes([7; 32]);
     let submitted = (u64::from(u32::MAX) + 9, &request);
@@ -67,6 +67,8 @@ fn sample_keys() -> Vec<(&'static str, Vec<u8>)> {
         ("stamp-key", keys::stamp_key_row_key("key-1")),
         ("nonce", keys::nonce_key("nonce-1")),
         ("namespace", keys::namespace_key(&namespace)),
+        ("shared-change", keys::shared_change_key(258)),
+        ("ledger-queue", keys::ledger_queue_key(&namespace)),
         ("claim", keys::claim_key("payments", "main")),
         ("entry", keys::entry_key(&namespace, &key)),
         ("live", keys::live_value_key(&namespace, &key)),
@@ -103,6 +105,8 @@ fn sample_keys() -> Vec<(&'static str, Vec<u8>)> {
         ("audit-event", keys::audit_event_key(258, 3)),
         ("settings-record", keys::settings_record_key(258, 3)),
         ("undo-beneath", keys::undo_beneath_index_key(258, 3)),
+        ("inherited-events", keys::inherited_events_key(&namespace, 258, 3)),
+        ("lifetime", keys::lifetime_key(&namespace, 258, true)),
         ("audit-of-subtree", keys::audit_subtree_index_key(&namespace, 258, 3)),
     ]
 }

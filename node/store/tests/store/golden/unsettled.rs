@@ -1,4 +1,4 @@
-//! Samples of the fields that cluster versions 5 and 6 store for unsettled changes.
+//! Samples of what is stored for unsettled changes, from cluster version 5 on.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,8 +8,9 @@ use confman_core::entry::ConfigEntry;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, DecideRollout, RolloutDecision, UndoWrite};
-use confman_core::rollout::{HeldState, TemporaryKind, WithheldChange};
+use confman_core::rollout::{ChangeState, TemporaryKind, WithheldChange};
 use confman_core::verdict::Verdict;
+use confman_store::codec::{LedgerQueue, SharedChange};
 use confman_store_samples::{
     audit_event, cluster_record, key, namespace_with_rollout, path, proposal, request_id, version,
 };
@@ -54,6 +55,9 @@ pub(super) fn check(golden: &mut Golden) {
     golden.check_proposal("abort-request", &proposal(named_abort()));
     golden.check_proposal("undo-with-conflicts", &proposal(undo_with_conflicts()));
     check_version_6(golden);
+    let change = WithheldChange::new(path("/teams"), 258);
+    golden.check("", &SharedChange { change, queues: 3 });
+    golden.check("", &LedgerQueue(vec![7, 258]));
 }
 
 fn check_version_6(golden: &mut Golden) {
@@ -83,7 +87,7 @@ fn namespace_with_ledger() -> ConfigNamespace {
     let mut namespace = namespace_with_rollout();
     let rollout = Arc::make_mut(namespace.rollout.as_mut().expect("a rollout"));
     rollout.covered.push(WithheldChange {
-        state: HeldState::Failed("the canary crashes".to_owned()),
+        state: ChangeState::Failed("the canary crashes".to_owned()),
         temporary: Some(TemporaryKind::Expiring),
         bases: BTreeMap::from([(key("limit"), 1)]).into(),
         needs: [(key("limit"), 3)].into(),

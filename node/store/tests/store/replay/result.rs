@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::apply::Transition;
 use confman_core::digest::Digest;
+use confman_core::inherited::InheritedEvents;
 use confman_core::outcome::Rejection;
 use confman_core::state::Change;
-use confman_store::codec::{AppliedSpec, ClaimedPath, NonceUse, Record, Revision, encode};
+use confman_store::codec::{AppliedSpec, ClaimedPath, NonceUse, Record, Revision, encode, event_runs};
+use confman_store::keys;
 use confman_testing::builders::reason;
 
 /// A changed rule alters many rows, so it cannot hide behind a collision of such short digests.
@@ -150,6 +152,15 @@ fn row_of(change: &Change) -> (&'static str, String, Vec<u8>) {
         Change::PutSettingsRecord(it) => put("settings", format!("{}.{}", it.index, it.seq), &**it),
         Change::PutManagedKeys(it) => put("managed-keys", format!("{} in {}", it.set, it.namespace), &**it),
         Change::DeleteManagedKeys { namespace, set } => empty("managed-keys", format!("{set} in {namespace}")),
+        Change::PutInheritedEvents(it) => inherited_row(it),
+        Change::MarkLifetime {
+            path,
+            index,
+            is_created,
+        } => empty(
+            if *is_created { "created" } else { "deleted" },
+            format!("{path} at {index}"),
+        ),
         Change::ListInheritedEvent { namespace, index, seq } => {
             empty("inherited-event", format!("{index}.{seq} in {namespace}"))
         }
@@ -160,4 +171,17 @@ fn row_of(change: &Change) -> (&'static str, String, Vec<u8>) {
             last,
         } => empty("inherited-events", format!("{index}.{first} to {last} in {namespace}")),
     }
+}
+
+fn inherited_row(record: &InheritedEvents) -> (&'static str, String, Vec<u8>) {
+    let mut bytes = Vec::new();
+    for (subtree, runs) in &record.subtrees {
+        bytes.extend_from_slice(&keys::inherited_events_key(subtree, record.index, record.number));
+        bytes.extend(event_runs::encode(runs));
+    }
+    (
+        "inherited",
+        format!("{}.{} from {}", record.index, record.number, record.source),
+        bytes,
+    )
 }

@@ -5,7 +5,7 @@ use std::fs;
 
 use confman_testing::recording::{folder_of, recorded_releases};
 
-const MODULE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/src/stored_text");
+const MODULE: &str = "../core/src/stored_text";
 const FILE: &str = "stored-text.txt";
 
 /// The string literals of the module, each after the name of the sentence or constant that it defines, if any.

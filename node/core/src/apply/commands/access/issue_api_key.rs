@@ -6,6 +6,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, authorize, granting_groups, invalid_field};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
+use crate::namespace::admin_end;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::IssueApiKey;
 use crate::state::{Change, StateView};
@@ -24,6 +25,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &IssueApiKe
     };
     key.validate()
         .map_err(|error| invalid_field(error.field, error.to_string()))?;
+    // Whoever issues a key knows its text, and so has every role that names it.
+    if let Some(end) = admin_end(&lineage, &caller.actor)
+        && key.expires_at.is_none_or(|expiry| expiry > end)
+    {
+        let detail = format!(
+            "the key would outlast your temporary role; let it expire by {end}, or ask a permanent admin to issue it"
+        );
+        Err(invalid_field("expiresAt", detail))?;
+    }
     if context.view.api_key(&key.name).map_err(ApplyError::Storage)?.is_some() {
         Err(Rejection::ApiKeyNameTaken { name: key.name.clone() })?;
     }

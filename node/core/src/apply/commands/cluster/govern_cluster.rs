@@ -2,8 +2,8 @@
 //! approval of a second root admin.
 //!
 //! The `ConfmanCluster` always declares the whole of its governance, and the operator may send the same stamp many
-//! times. A *loosening* here is a new root admin, a new delegation, a change of the identity settings, or leaving too
-//! few root admins. A spec without any applies at once; one with any opens a governance request.
+//! times. Its loosenings are a new root admin, a new delegation, a change of the identity settings, or leaving too few
+//! root admins. A spec without any applies at once; one with any opens a governance request.
 
 use std::sync::Arc;
 

@@ -14,7 +14,7 @@ use crate::cluster::{ClusterRecord, FIRST_VERSION};
 use crate::cluster_version::{BindingVersion, Feature};
 use crate::ids::NamespacePath;
 use crate::log_time::TimeResets;
-use crate::namespace::{ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, Workflow};
+use crate::namespace::{ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, RoleClock, Workflow};
 use crate::outcome::{Outcome, Rejection};
 use crate::ownership::{are_two_people, find_namesakes, find_unstable_owner};
 use crate::principal::Principal;
@@ -141,6 +141,7 @@ fn root_namespace<V: StateView>(
         schema_bound_at: BindingVersion::default(),
         created_over_keys: false,
         released: None,
+        role_clock: RoleClock::Unset,
         rollout: None,
         governance_request: None,
     }

@@ -5,9 +5,7 @@
 //!
 //! A dry run tells whether the rules allow the deploy, and so ignores the changes that it would wait for.
 //!
-//! A *staged* deploy is published before its pods have it, so that it gets a canary. An *applied* one (`is_applied`)
-//! has reached its pods already. A *trial* is a staged deploy that was merged into a temporary value: it goes through
-//! the stages and is then withdrawn, because delivering it would make that value permanent.
+//! A [deploy](crate::deploy) can be staged, applied (`is_applied`) or a trial.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
@@ -24,6 +22,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::PublishDeploy;
 use crate::state::StateView;
+use crate::stored_text::marks::DEPLOY_AUTHOR;
 use crate::stored_text::{self, StoredText};
 use crate::text::{is_invisible, truncate};
 use crate::webhook::WebhookEvent;
@@ -170,7 +169,7 @@ fn write_versions<V: StateView>(
 /// the user too. It is never the user's own principal, since nothing proves the name.
 fn describe(command: &PublishDeploy) -> (Principal, StoredText) {
     let PublishDeploy { config_map, id, .. } = command;
-    let author = format!("system:confman-deploy:{}", truncate(config_map, MAX_AUTHOR_PART_BYTES));
+    let author = format!("{DEPLOY_AUTHOR}{}", truncate(config_map, MAX_AUTHOR_PART_BYTES));
     let comment = stored_text::unreviewed_deploy(id, config_map);
     let Some(user) = &command.user else {
         return (Principal::user(&author), comment);

@@ -1,11 +1,10 @@
 //! Creates or updates a config namespace from its `ConfigNamespace` object. The stamped user must be an admin, and a
 //! loosening waits for approval.
 //!
-//! The object *claims* its path, which keeps other objects from declaring it. The *stamp in force* is the one whose
-//! spec the nodes applied last. A stamp covers only the governance fields, so the same stamp can arrive again with, for
-//! example, another description. A *loosening* is a change that weakens a safeguard, such as granting a role.
+//! The *stamp in force* is the one whose spec the nodes applied last. A stamp covers only the governance fields, so the
+//! same stamp can arrive again with, for example, another description.
 //!
-//! While review is off, a new spec may *carry* another user's edit that is not in force. Its stamp then names that
+//! While review is off, a new spec may include another user's edit that is not in force. Its stamp then names that
 //! user's stamp as `previous`, so that the edit cannot take effect unseen in the new author's name.
 
 use crate::apply::StateUpdate;
@@ -18,6 +17,7 @@ use crate::apply::governance::creation::create_namespace;
 use crate::apply::governance::delegation::check_may_declare;
 use crate::apply::governance::request::{builds_on_request, pending_outcome, stamps_name_carried_edits};
 use crate::apply::governance::rules::{self, check_new_rollout_settings, check_settings, extend_retention};
+use crate::apply::governance::subtree::find_recursive_deletion;
 use crate::apply::governance::update::update_namespace;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
@@ -31,6 +31,7 @@ use crate::stamp::stamp_digest;
 use crate::state::StateView;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeclareNamespace) -> ApplyResult<StateUpdate, V> {
+    check_not_deleted_since(context, command)?;
     check_stamp(context, command)?;
     let caller = context.stamped_caller(&command.governance.statement.user, &command.governance.key_id)?;
     apply_as(context, command, &caller)
@@ -66,6 +67,17 @@ pub(crate) fn apply_as<V: StateView>(
         Some(nearest) if nearest.path == command.path => update_existing(context, command, &desired, &lineage),
         Some(_) | None if carries_edit => Err(Rejection::StaleGovernanceStamp)?,
         Some(_) | None => create_namespace(context, &desired, &lineage),
+    }
+}
+
+/// Keeps an object that has outlived a recursive deletion from creating its path again, until someone stamps it anew.
+fn check_not_deleted_since<V: StateView>(context: &Context<'_, V>, command: &DeclareNamespace) -> ApplyResult<(), V> {
+    match find_recursive_deletion(context.view, &command.path).map_err(ApplyError::Storage)? {
+        Some((request_id, at)) if command.governance.statement.time <= at => Err(Rejection::NamespaceDeleted {
+            path: command.path.clone(),
+            request_id,
+        })?,
+        Some(_) | None => Ok(()),
     }
 }
 

@@ -1,12 +1,14 @@
 //! Deletes an empty config namespace, or opens a governance request if that takes values from its readers or loosens
-//! governance.
+//! governance. A recursive deletion always opens one.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyResult, Context, authorize, granting_groups, invalid_field};
+use crate::apply::caller::Caller;
+use crate::apply::context::{ApplyResult, Context, Lineage, authorize, granting_groups, invalid_field};
 use crate::apply::governance::request::{open_governance_request, open_settings_requests, pending_outcome_of};
-use crate::apply::governance::{deletion, rules};
+use crate::apply::governance::{deletion, rules, subtree};
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::workflow::decide::supersede_approved;
 use crate::cluster_version::Feature;
 use crate::loosening::Loosening;
 use crate::namespace::{Governance, NamespaceSettings};
@@ -29,6 +31,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
 
     let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     check_revision(&path.to_string(), namespace.revision, command.expected_revision)?;
+    if command.is_recursive {
+        return request_recursive_deletion(context, command, &caller, &lineage);
+    }
     if let Some(claim) = &namespace.claim {
         Err(Rejection::ManagedByKubernetes {
             path: path.clone(),
@@ -67,7 +72,54 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
     }
 
     let loosened = [vec![Loosening::new(stored_text::namespace_deleted(path))], loosened].concat();
-    let change = SettingsChange {
+    let change = to_change(&caller, loosened, SettingsScope::Deletion);
+    open_governance_request(context, journal, &caller, &lineage, change)
+}
+
+fn request_recursive_deletion<V: StateView>(
+    context: &Context<'_, V>,
+    command: &DeleteNamespace,
+    caller: &Caller,
+    lineage: &Lineage,
+) -> ApplyResult<StateUpdate, V> {
+    if !context.has(Feature::RecursiveDeletion) {
+        Err(invalid_field(
+            "recursive",
+            "it needs cluster version 10; finish the upgrade",
+        ))?;
+    }
+    let planned = subtree::plan(context, &caller.actor, &command.path)?;
+    if command.subtree_digest.is_some_and(|shown| shown != planned.digest()) {
+        Err(invalid_field(
+            "digest",
+            "the subtree has changed since it was listed; list it again",
+        ))?;
+    }
+
+    let mut journal = Journal::new(context);
+    let mut open = open_settings_requests(context, &command.path)?.into_iter();
+    if let Some(mut earlier) = open.find(|request| request.subtree().is_some()) {
+        if !subtree::is_outdated(context, &earlier)? {
+            return Ok(StateUpdate::unchanged(pending_outcome_of(&earlier)));
+        }
+        supersede_approved(
+            context,
+            &mut journal,
+            &mut earlier,
+            lineage,
+            stored_text::subtree_changed(),
+        )?;
+    }
+
+    let keys = planned.namespaces.iter().map(|it| it.keys.len()).sum();
+    let what = stored_text::subtree_deleted(&command.path, planned.namespaces.len(), keys, planned.api_keys.len());
+    let scope = SettingsScope::RecursiveDeletion(Box::new(planned));
+    let change = to_change(caller, vec![Loosening::new(what)], scope);
+    open_governance_request(context, journal, caller, lineage, change)
+}
+
+fn to_change(caller: &Caller, loosened: Vec<Loosening>, scope: SettingsScope) -> GovernanceChange {
+    GovernanceChange::Settings(SettingsChange {
         settings: NamespaceSettings::from_governance(Governance {
             inherit: false,
             ..Governance::inherited()
@@ -77,7 +129,6 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
         stamped_at: None,
         loosens: Loosening::summarize(&loosened).into(),
         loosened: Loosening::assign_authors(loosened, &[], &caller.principal_and_login()),
-        scope: SettingsScope::Deletion,
-    };
-    open_governance_request(context, journal, &caller, &lineage, GovernanceChange::Settings(change))
+        scope,
+    })
 }

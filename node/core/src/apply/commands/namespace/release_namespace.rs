@@ -115,6 +115,7 @@ fn settle_grants<V: StateView>(
         // The root admins stay, and with them someone who can take on any path again.
         let roles = &mut namespace.settings.governance.roles;
         roles.retain(|role, _| current.path.is_root() && *role == Role::Admin);
+        namespace.settings.governance.temporary_roles.clear();
         namespace.settings.webhooks.clear();
         namespace.revision = context.position.index;
         stored_text::grants_ended(&command.claim.to_string())

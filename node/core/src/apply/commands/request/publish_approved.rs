@@ -28,7 +28,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         &review.lineage,
         &review.request.namespace,
     )?;
-    review.check_not_held(context)?;
+    review.check_not_delayed(context)?;
 
     let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();

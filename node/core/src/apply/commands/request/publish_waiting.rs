@@ -5,10 +5,9 @@
 //! A request that lacks approvals returns to review, even before it is due. One that fails another check is superseded:
 //! left open, it would be published at an arbitrary later time, as soon as it passed again.
 //!
-//! A *hold* is the schedule or freeze that delays a request, and `is_held` marks a request that waits for nothing else.
-//! A request that needs no review usually has that mark too, and is published here. Only the leader proposes this
-//! command. It attaches its schema validation as `verdict`, or a `refusal` if it could not validate the request. The
-//! *effect* is how the request changes the values of its namespace and of those that inherit from it.
+//! `is_delayed` marks a request that waits only for a [hold](crate::hold). A request that needs no review usually has
+//! that mark too, and is published here. Only the leader proposes this command. It attaches its schema validation as
+//! `verdict`, or a `refusal` if it could not validate the request.
 
 mod temporary;
 
@@ -60,9 +59,9 @@ pub(super) fn end_hold<V: StateView>(
     lineage: &Lineage,
     command: &PublishWaiting,
 ) -> ApplyResult<StateUpdate, V> {
-    let is_held = request.state == RequestState::Approved && request.is_held;
+    let is_delayed = request.state == RequestState::Approved && request.is_delayed;
     let identity = &context.cluster()?.identity;
-    if !is_held
+    if !is_delayed
         || context
             .find_hold(|now| request.current_hold(lineage, identity, now))
             .is_some()
@@ -72,7 +71,7 @@ pub(super) fn end_hold<V: StateView>(
     match publish_if_due(context, request.clone(), lineage, command) {
         // Pass `VerdictOutdated` on instead of superseding: the request stays open, and the leader validates it again.
         Err(ApplyError::Rejected(refusal)) if !refusal.is_verdict_outdated() => {
-            supersede_held(context, request, lineage, &refusal.into_stored_text())
+            supersede_delayed(context, request, lineage, &refusal.into_stored_text())
         }
         published => published,
     }
@@ -109,10 +108,10 @@ fn publish_if_due<V: StateView>(
     let mode_change = is_manual.then(stored_text::publishing_became_manual);
     // The command's comment is the leader's `refusal`.
     if let Some(cause) = mode_change.or_else(|| StoredText::comment_of(command)) {
-        return supersede_held(context, request, lineage, &cause);
+        return supersede_delayed(context, request, lineage, &cause);
     }
     if let Some(note) = stale_reason(context, &request, effect)? {
-        return supersede_held(context, request, lineage, &note);
+        return supersede_delayed(context, request, lineage, &note);
     }
 
     let approvers = require_approvals(context, &mut request, lineage, effect)?;
@@ -122,7 +121,7 @@ fn publish_if_due<V: StateView>(
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
-fn supersede_held<V: StateView>(
+fn supersede_delayed<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
     lineage: &Lineage,

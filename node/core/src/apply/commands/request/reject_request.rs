@@ -76,7 +76,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
 }
 
 /// Records the values of `request` as rejected, so that the pull requests merged so far can still approve other values.
-/// Returns `None` if the namespace's pull request ledger has no room for them.
+/// Returns `None` if the namespace's pull request used has no room for them.
 fn with_rejected_values(
     namespace: &ConfigNamespace,
     request: &PublishRequest,
@@ -91,10 +91,10 @@ fn with_rejected_values(
         value: it.value.map(ConfigValue::digest),
         at,
     });
-    let ledger = namespace
-        .ledger()
+    let used = namespace
+        .used_pull_requests()
         .with_rejected(values, namespace.pull_requests_merged_after)?;
-    Some(namespace.with_ledger(ledger))
+    Some(namespace.with_used_pull_requests(used))
 }
 
 /// Closes the other requests that wait to publish a part of `rejected` on the strength of pull requests. Any editor can

@@ -1,11 +1,10 @@
 //! Stores why merged pull requests do not approve a request, so that every node can show it, and who is known to have
 //! written the change in Git. Evidence that still counts is kept.
 //!
-//! *Evidence* is the set of merged pull requests that the leader has verified for a request (`verify_pull_requests`).
-//! Without it, as after a direct push to the branch or while the forge is down, the request needs ordinary review. A
-//! `Fallback` then records two sets: its `contributors` are everyone who may have written the change, and cannot
-//! approve it. Its `writers` are set only if all who pushed the change are known to be people, and then a request that
-//! a machine submitted does not need its extra approval.
+//! Without evidence (`verify_pull_requests`), as after a direct push to the branch or while the forge is down, the
+//! request needs ordinary review. A `Fallback` then records two sets: its `contributors` are everyone who may have
+//! written the change, and cannot approve it. Its `writers` are set only if all who pushed the change are known to be
+//! people, and then a request that a machine submitted does not need its extra approval.
 
 use std::collections::BTreeSet;
 

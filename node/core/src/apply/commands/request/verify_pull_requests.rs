@@ -2,14 +2,13 @@
 //! advances as it does on its last approval.
 //!
 //! The leader reads the forge and proposes what it found; this handler checks that the merged pull requests made
-//! exactly the requested change, and stores them in the request as its *evidence*. The *directory* is what the leader
+//! exactly the requested change, and stores them in the request as its evidence. The *directory* is what the leader
 //! read about the forge's teams, and a *reading* is one such look at their members. *Leavers* have left a team since
 //! the last reading. The leader also sends this command for a request that is approved but not yet published, to notice
 //! a revert on the branch or a leaver.
 //!
-//! The *baseline* is what the request asks for and would replace, which is compared with the manifest in Git. The
-//! *source* is the digest of `workflow.pullRequests` and its forge, so evidence stops counting when those settings
-//! change.
+//! The request's baseline is compared with the manifest in Git. The evidence's `source` is the digest of
+//! `workflow.pullRequests` and its forge, so evidence stops counting when those settings change.
 
 use std::sync::Arc;
 
@@ -159,13 +158,13 @@ fn recheck_teams<V: StateView>(
 
     // `PublishWaiting` does not publish a request that relies on members of teams. This does, right after reading the
     // teams.
-    if request.is_held && !has_leavers {
-        let held = PublishWaiting {
+    if request.is_delayed && !has_leavers {
+        let publish = PublishWaiting {
             request_id: request.id.clone(),
             verdict: command.verdict.clone(),
             refusal: None,
         };
-        return end_hold(context, request, lineage, &held);
+        return end_hold(context, request, lineage, &publish);
     }
     // Publishing by hand or activating needs a recent reading, but storing every one would rewrite the request each
     // time.
@@ -200,8 +199,8 @@ fn pin_ids<V: StateView>(
     let Some((_, forge)) = namespace.pull_request_source(&context.cluster()?.identity) else {
         return Ok(None);
     };
-    let ledger = directory.pin(namespace, forge).map_err(not_covered)?;
-    Ok((ledger != namespace.ledger()).then(|| namespace.with_ledger(ledger)))
+    let used = directory.pin(namespace, forge).map_err(not_covered)?;
+    Ok((used != namespace.used_pull_requests()).then(|| namespace.with_used_pull_requests(used)))
 }
 
 fn load_baseline<V: StateView>(

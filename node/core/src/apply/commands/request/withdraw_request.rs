@@ -33,7 +33,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
             (Some(caller), StoredText::comment_of(&signed.statement))
         }
         WithdrawCause::ByActor(review) => {
-            let AuthenticatedReview { actor, digest, comment } = review;
+            let AuthenticatedReview {
+                actor,
+                digest,
+                comment,
+                is_kubernetes_login: _,
+            } = review;
             check_length("comment", comment.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
             let caller = context.authenticated_caller(actor, &request.namespace)?;
             if !is_requester(context, &caller, &request)? {

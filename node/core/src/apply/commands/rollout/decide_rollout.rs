@@ -2,13 +2,11 @@
 //!
 //! An abort fails changes and takes them from the applications that have them. A promotion moves the running changes to
 //! their next stage, or starts queued ones. With `is_full` it goes straight to the bake, and with `is_retry` it starts
-//! failed changes instead. Changes are identified by the log index of their publish; `moving` explains positions and
-//! attempts. An *activation* is the use of a standby change, which keeps the readers that it has reached even if it
-//! fails.
+//! failed changes instead. Changes are identified by the log index of their publish. An activation keeps the readers
+//! that it has reached even if it fails.
 //!
-//! A *position* counts the stages from 0, and the bake follows the last one. An *attempt* is one pass of the running
-//! changes through them. The leader checks schemas first and attaches `command.batch`: the changes to start, or those
-//! that may keep running after an abort.
+//! The leader checks schemas first and attaches `command.batch`: the changes to start, or those that may keep running
+//! after an abort.
 
 use std::collections::BTreeSet;
 

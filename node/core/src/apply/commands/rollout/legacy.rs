@@ -7,7 +7,7 @@ use crate::apply::staging::put_rollout;
 use crate::effect::inheriting_descendants;
 use crate::outcome::Rejection;
 use crate::proposal::{DecideRollout, RolloutResult};
-use crate::rollout::{Choice, HeldState, Promotion, WithheldChange};
+use crate::rollout::{ChangeState, Choice, Promotion, WithheldChange};
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 
@@ -19,7 +19,11 @@ pub(super) fn abort<V: StateView>(
 ) -> ApplyResult<StoredText, V> {
     moving.check_bake_is_not_over()?;
     if moving.rollout.attempt.is_none() {
-        let queued = moving.rollout.changes.iter().filter(|it| it.state == HeldState::Queued);
+        let queued = moving
+            .rollout
+            .changes
+            .iter()
+            .filter(|it| it.state == ChangeState::Queued);
         let queued: std::collections::BTreeSet<_> = queued.map(|it| it.index).collect();
         if queued.is_empty() {
             Err(refuse(format!("no change is being rolled out; {WAY_OUT}")))?;
@@ -109,11 +113,11 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
                 running.any(|it| it.overlaps(&own.namespace, own.first_index, own.index))
             };
             if rollout.changes.iter().any(|own| own.is_running() && is_failing(own)) {
-                rollout.stop(&HeldState::Queued, index);
+                rollout.stop(&ChangeState::Queued, index);
             }
             // The descendant only queues the changes, so that one retry of this rollout releases them everywhere.
             for own in rollout.changes.iter_mut().filter(|own| is_failing(own)) {
-                own.state = HeldState::Queued;
+                own.state = ChangeState::Queued;
             }
 
             // A descendant that has finished its own bake gives them up too.
@@ -122,7 +126,7 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
                 if descendant.path.is_below(&change.namespace) && !rollout.changes.iter().any(is_listed) {
                     let (position, state) = (
                         rollout.changes.partition_point(|it| it.index < change.index),
-                        HeldState::Queued,
+                        ChangeState::Queued,
                     );
                     rollout.changes.insert(
                         position,
@@ -141,7 +145,7 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
         }
 
         let description = stored_text::holding_back(&self.describe(&self.rollout.running()), cause);
-        self.rollout.stop(&HeldState::Failed(cause.to_string()), index);
+        self.rollout.stop(&ChangeState::Failed(cause.to_string()), index);
         Ok(description)
     }
 }

@@ -7,10 +7,8 @@
 //! for. `moving` explains the terms, and has the moves that reviewers can cause too.
 //!
 //! The rollout lists its unfinished changes, each identified by the log index of its publish. A change is queued,
-//! running, paused for an urgent one, or failed. An *attempt* is one pass of the running changes through the stages and
-//! the bake, and its *position* counts the stages from 0, with the bake last. `Start` begins an attempt, `Select`
-//! chooses its pods, and `Advance` enters the next position. After the bake, `Advance` or `Finish` *accepts* the
-//! changes, which makes them part of the last good values.
+//! running, paused for an urgent one, or failed. `Start` begins an [attempt](crate::rollout::Attempt), `Select` chooses
+//! its pods, and `Advance` enters the next position. After the bake, `Advance` or `Finish` accepts the changes.
 //!
 //! The leader checks schemas before it proposes a step, and attaches the result as `command.batch`. For `Start`, those
 //! are the changes to start. For `Blame` and at the end of a bake, they are the changes that may keep running.
@@ -35,7 +33,7 @@ use crate::deploy::DeployRecord;
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::proposal::{MoveRollout, RolloutResult, RolloutStep};
-use crate::rollout::{Batch, Choice, HeldState, Rollout, SelectedPod};
+use crate::rollout::{Batch, ChangeState, Choice, Rollout, SelectedPod};
 use crate::rollout_settings::{PodCount, ReaderStageRules};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
@@ -232,7 +230,7 @@ fn retry<V: StateView>(moving: &mut MovingRollout<'_, '_, V>) -> ApplyResult<Sto
         .iter_mut()
         .filter(|change| failed.contains(&change.index))
     {
-        change.state = HeldState::Queued;
+        change.state = ChangeState::Queued;
     }
     Ok(stored_text::failed_changes_queued())
 }

@@ -1,10 +1,7 @@
 //! The moves of a rollout that both the operator and reviewers can cause.
 //!
-//! A rollout's ledger (`Rollout`) lists the published changes that it has not finished with, each identified by the log
-//! index of its publish. An *attempt* is one pass of a *batch* of them through the stages and the bake. A *position*
-//! counts the stages from 0: with two stages, position 2 is the bake, and moving beyond it *accepts* the batch, which
-//! makes it part of the last good values. A change is *hidden* while a temporary change overrides one of its values, so
-//! that no stage tests that value.
+//! See [ledger](crate::rollout::Rollout) and [attempt](crate::rollout::Attempt) for the terms, and `rollout/hidden.rs`
+//! for hidden changes.
 //!
 //! A handler calls `load`, makes its moves in memory, and calls `finish` to get the rows, audit events and webhooks.
 
@@ -26,7 +23,7 @@ use crate::namespace::{ConfigNamespace, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::{RolloutOutcome, RolloutResult};
-use crate::rollout::{Batch, Choice, HeldState, Rollout, WithheldChange, untested_row, waits_for_ancestor};
+use crate::rollout::{Batch, ChangeState, Choice, Rollout, WithheldChange, untested_row, waits_for_ancestor};
 use crate::rollout_settings::{ReaderStageRules, RolloutPlan};
 use crate::state::{Change, StateView};
 use crate::stored_text::{self, StoredText};
@@ -369,10 +366,10 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
         let description = stored_text::holding_back(&self.describe(changes), cause);
         self.rollout
-            .withdraw(changes, &HeldState::Failed(cause.to_string()), index);
+            .withdraw(changes, &ChangeState::Failed(cause.to_string()), index);
         if !repeats.is_empty() {
             self.rollout
-                .withdraw(&repeats, &HeldState::Failed(repeat_cause.into()), index);
+                .withdraw(&repeats, &ChangeState::Failed(repeat_cause.into()), index);
         }
         Ok(description)
     }

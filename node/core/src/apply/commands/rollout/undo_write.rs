@@ -2,7 +2,7 @@
 //!
 //! The operator names the write by one key and the version that it wrote. A deploy is a direct write of several keys,
 //! which are undone together. The undo writes new versions: undoing version 4 publishes the value of version 3 as
-//! version 5. A key's *base* is its version before the write.
+//! version 5.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,7 @@
 //! Resolves what an admin wants erased to digests and places, and opens the request for a second admin.
 //!
-//! An erasure removes a value or text, such as a leaked password, from stored history. The request keeps only digests,
-//! by which a later sweep also finds the copies. A *place* is a target that means one part of one stored row, without
-//! its copies. The *scope* is the namespace whose admin asks, and limits which rows can be named. An erased text is
-//! replaced with a *marker*, such as `[erased by pr-12]`.
+//! The request keeps only digests, by which a later sweep also finds the copies. `scope` is the namespace whose admin
+//! asks, and limits which rows can be named. An erased text is replaced with a *marker*, such as `[erased by pr-12]`.
 
 use std::collections::BTreeMap;
 

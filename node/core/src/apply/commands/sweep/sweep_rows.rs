@@ -1,8 +1,8 @@
 //! Applies a sweep to the rows that the leader has found. It leaves alone any that the sweep would no longer change.
 //!
-//! A *sweep* is a pass over the stored rows for an erasure, a re-encryption or retention. The leader scans for rows and
-//! proposes them in batches, so a row may have changed since. For a re-encryption, each row comes with its *envelopes*:
-//! its values, which the leader has encrypted anew. Each method of `Sweeper` returns whether it has changed the row.
+//! For a [sweep](crate::sweep), the leader scans for rows and proposes them in batches, so a row may have changed
+//! since. For a re-encryption, each row comes with its *envelopes*: its values, which the leader has encrypted anew.
+//! Each method of `Sweeper` returns whether it has changed the row.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};

@@ -9,8 +9,9 @@ use crate::apply::refusal::Refusal;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
 use crate::cluster_version::Feature;
 use crate::identity::Identity;
+use crate::ids::Timestamp;
 use crate::loosening::Loosening;
-use crate::namespace::{Governance, RoleAssignments};
+use crate::namespace::{Governance, RoleAssignments, TemporaryRole, join_roles};
 use crate::obstacles::{MIN_ROOT_ADMINS, People, can_be_met};
 use crate::ownership;
 use crate::principal::{Principal, PrincipalKind};
@@ -43,6 +44,25 @@ pub(super) fn role_loosenings(
     let lines = wider
         .into_iter()
         .map(|(subject, role)| stored_text::role_granted(subject, role));
+    lines.collect()
+}
+
+/// Describes each temporary role in `after` that gives more, or for longer, than `before` did. One that has ended by `now`
+/// gives nothing.
+pub(super) fn temporary_role_loosenings(
+    cluster: &ClusterRecord,
+    before: &Governance,
+    after: &BTreeSet<TemporaryRole>,
+    now: Timestamp,
+) -> Vec<StoredText> {
+    let gives_more = |grant: &&TemporaryRole| {
+        let lasting = before.temporary_roles.iter().filter(|old| old.until >= grant.until);
+        let kept = join_roles(&before.roles, lasting);
+        let given = join_roles(&RoleAssignments::new(), [*grant]);
+        !grant.has_ended(now) && !role_loosenings(cluster, &kept, &given).is_empty()
+    };
+    let wider = after.difference(&before.temporary_roles).filter(gives_more);
+    let lines = wider.map(|grant| stored_text::role_granted_until(&grant.subject, grant.role, grant.until));
     lines.collect()
 }
 

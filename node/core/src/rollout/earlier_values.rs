@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use super::{Rollout, WithheldChange};
 use crate::ids::{ConfigKey, NamespacePath};
 
-/// The keys that a reader sees in an earlier state.
+/// The keys that a reader sees in an earlier state, as when a rollout withholds a change from it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct HeldValues {
+pub struct EarlierValues {
     versions: BTreeMap<NamespacePath, BTreeMap<ConfigKey, u64>>,
     finals: BTreeMap<NamespacePath, BTreeMap<ConfigKey, bool>>,
 }
 
-impl HeldValues {
+impl EarlierValues {
     /// The version to serve instead of the live one; 0 for no value.
     pub fn version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Option<u64> {
         self.versions.get(namespace)?.get(key).copied()
@@ -43,32 +43,32 @@ impl HeldValues {
 
 impl Rollout {
     /// Describes the last good view plus the paused changes and those that `is_included`.
-    pub fn held_values(&self, is_included: impl Fn(&WithheldChange) -> bool) -> HeldValues {
-        let mut held = HeldValues::default();
+    pub fn earlier_values(&self, is_included: impl Fn(&WithheldChange) -> bool) -> EarlierValues {
+        let mut earlier = EarlierValues::default();
         for change in &self.changes {
             let (path, is_included) = (&change.namespace, change.is_paused() || is_included(change));
             overlay(
-                held.versions.entry(path.clone()).or_default(),
+                earlier.versions.entry(path.clone()).or_default(),
                 &change.versions,
                 is_included,
             );
             overlay(
-                held.finals.entry(path.clone()).or_default(),
+                earlier.finals.entry(path.clone()).or_default(),
                 &change.finals,
                 is_included,
             );
         }
-        held
+        earlier
     }
 
-    /// Returns what [`Self::held_values`] has for one key, without looking at the other keys.
-    pub fn held_version(
+    /// Returns what [`Self::earlier_values`] has for one key, without looking at the other keys.
+    pub fn earlier_version(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         is_included: impl Fn(&WithheldChange) -> bool,
     ) -> Option<u64> {
-        let mut held = None;
+        let mut earlier = None;
         for change in self
             .changes
             .iter()
@@ -81,19 +81,19 @@ impl Rollout {
             if change.is_paused() || is_included(change) {
                 break;
             }
-            held = Some(*before);
+            earlier = Some(*before);
         }
-        held
+        earlier
     }
 }
 
 /// A key is served as it was before the first excluded change that follows the last included one.
-fn overlay<T: Copy>(held: &mut BTreeMap<ConfigKey, T>, before: &BTreeMap<ConfigKey, T>, is_included: bool) {
+fn overlay<T: Copy>(earlier: &mut BTreeMap<ConfigKey, T>, before: &BTreeMap<ConfigKey, T>, is_included: bool) {
     for (key, before) in before {
         if is_included {
-            held.remove(key);
+            earlier.remove(key);
         } else {
-            held.entry(key.clone()).or_insert(*before);
+            earlier.entry(key.clone()).or_insert(*before);
         }
     }
 }
@@ -101,28 +101,28 @@ fn overlay<T: Copy>(held: &mut BTreeMap<ConfigKey, T>, before: &BTreeMap<ConfigK
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rollout::HeldState;
+    use crate::rollout::ChangeState;
 
     #[test]
-    fn held_version_agrees_with_held_values() {
+    fn earlier_version_agrees_with_earlier_values() {
         let paths = ["/a", "/b"].map(|path| NamespacePath::parse(path).expect("a path"));
         let keys = ["x", "y"].map(|key| ConfigKey::parse(key).expect("a key"));
-        let states = [HeldState::Queued, HeldState::Running, HeldState::Paused];
+        let states = [ChangeState::Queued, ChangeState::Running, ChangeState::Paused];
         // Each digit in base 12 picks the namespace, key and state of one change.
         for mut digits in 0..12_usize.pow(3) {
             let mut rollout = Rollout::default();
             for index in 0..3 {
                 rollout.changes.push(WithheldChange {
-                    versions: [(keys[digits / 2 % 2].clone(), index)].into(),
+                    versions: [(keys[digits / 2 % 2].clone(), index)].into_iter().collect(),
                     state: states[digits / 4 % 3].clone(),
                     ..WithheldChange::new(paths[digits % 2].clone(), index)
                 });
                 digits /= 12;
             }
             assert_eq!(
-                rollout.held_version(&paths[0], &keys[0], WithheldChange::is_running),
+                rollout.earlier_version(&paths[0], &keys[0], WithheldChange::is_running),
                 rollout
-                    .held_values(WithheldChange::is_running)
+                    .earlier_values(WithheldChange::is_running)
                     .version(&paths[0], &keys[0]),
                 "{rollout:?}"
             );
