@@ -2,23 +2,19 @@
 //!
 //! `router` matches each request against the route table in `confman-api`, runs the `middleware` and calls its handler
 //! in `routes`. Handlers parse input with `extract`, reach the rest of the node through `App`, and encode output with
-//! `response`.
+//! `response`. Those that serve values to applications go through `served`.
 
 mod cut_off;
 pub mod extract;
-mod first_read;
-mod first_values;
 mod floor;
 mod gauges;
 pub(crate) mod middleware;
 mod namesakes;
 mod nested_keys;
 mod operator_contact;
-mod request_names;
 pub mod response;
 pub(crate) mod router;
 pub mod routes;
-mod secret_access;
 mod served;
 
 use std::sync::{Arc, OnceLock};
@@ -29,10 +25,8 @@ use confman_api::reading::Consistency;
 use confman_core::access::Action;
 use confman_core::causes::with_causes;
 use confman_core::digest::Digest;
-use confman_core::entry::Version;
 use confman_core::ids::NamespacePath;
 use confman_core::principal::Principal;
-use confman_core::value::ConfigValue;
 use confman_schema::SchemaSet;
 use confman_store::{SnapshotView, StoreStats};
 use tokio::sync::Semaphore;
@@ -41,14 +35,13 @@ pub(crate) use self::cut_off::CutOffLease;
 use self::extract::concurrency::ConcurrencyLimiter;
 use self::extract::context::{Caller, RequestContext, read_problem, storage_problem};
 pub(crate) use self::operator_contact::OperatorContact;
-use self::response::view_cache::{RenderedView, ViewCache, ViewKey};
-use self::served::{Application, Served, wants_live};
+use self::response::view_cache::{ViewCache, ViewKey};
+use self::served::{Application, wants_live};
 use crate::auth::access::Namespaces;
 use crate::auth::authenticator::Authenticator;
 use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
 use crate::auth::subtree::{Subtrees, is_allowed_anywhere};
-use crate::net::remote::{OverTls, RemoteAddress};
 use crate::raft::Raft;
 use crate::raft::bootstrap::Bootstrap;
 use crate::raft::disk_space::DiskSpace;
@@ -57,7 +50,6 @@ use crate::raft::propose::Proposer;
 use crate::raft::read::{ReadPoint, Reader};
 use crate::raft::report::Reporter;
 use crate::readers::{Read, ReadScope, ReaderEntry, ReaderLog};
-use crate::secrets::{KeyPath, Secrets};
 use crate::shares::Shares;
 use crate::tasks::backup::Backups;
 use crate::tasks::rotation::RotationTracker;
@@ -113,6 +105,8 @@ pub struct App {
     pub(crate) preloaded_marks: Arc<Preloaded>,
     /// Whether the second public port is open.
     pub(crate) serves_https: bool,
+    /// Whether the node has a directory of webhook secrets, without which it sends nothing.
+    pub(crate) has_webhook_secrets: bool,
 }
 
 impl App {
@@ -165,39 +159,6 @@ impl App {
         read_point.map_err(|error| read_problem(&error))
     }
 
-    /// Returns the view cached under `key`, or awaits `render`. The caller must already be authorized.
-    pub(crate) async fn cached_view(
-        &self,
-        ctx: &RequestContext,
-        key: &ViewKey,
-        render: impl Future<Output = Result<RenderedView, Problem>>,
-    ) -> Result<RenderedView, Problem> {
-        let cached = match self.views.get(key) {
-            Some(cached) => cached,
-            // A publish wakes all watchers at once, so release the concurrency slot while waiting for the shared render.
-            None => Box::pin(ctx.without_slot(self.views.get_or_render(key, render))).await?,
-        };
-        cached.as_ref().clone()
-    }
-
-    /// Records that the caller has the values of `namespace` up to log index `index`. A masked read comes from a person
-    /// who is browsing, and is not recorded.
-    pub(crate) fn record_read(
-        &self,
-        ctx: &RequestContext,
-        namespace: &NamespacePath,
-        scope: ReadScope,
-        served: &Served,
-        index: u64,
-    ) {
-        if ctx.parameter("secrets").is_none()
-            && let Some(entry) = self.reader_entry(ctx, namespace, scope)
-        {
-            entry.update(index, crate::time::now());
-            entry.record_attempt(served.attempt);
-        }
-    }
-
     pub(crate) fn reader_entry(
         &self,
         ctx: &RequestContext,
@@ -211,7 +172,7 @@ impl App {
             Caller::Known(..) | Caller::Anonymous(_) | Caller::Anyone | Caller::Operator => None,
         };
         let (principal, protocol) = (&ctx.authenticated().ok()?.person.principal, ctx.route.protocol());
-        let is_tls = ctx.head().extensions.get::<OverTls>().is_some();
+        let is_tls = ctx.client.is_tls;
         if !is_tls {
             self.metrics.record_plain_http_read();
         }
@@ -219,7 +180,7 @@ impl App {
             namespace,
             principal,
             token,
-            address: RemoteAddress::from_head(ctx.head()).to_canonical(),
+            address: ctx.client.address.to_canonical(),
             protocol,
             scope,
             is_tls,
@@ -248,14 +209,6 @@ impl App {
             let detail = "the schemas cannot be read; the log of the node says why";
             Problem::new(ProblemType::Internal, detail)
         })
-    }
-
-    /// Returns `version` with its value decrypted, or unchanged if the value is not encrypted.
-    pub(crate) fn decrypt(&self, mut version: Arc<Version>) -> Result<Arc<Version>, Problem> {
-        if let Some(value) = decrypt_value(self.validator.secrets(), &version)? {
-            Arc::make_mut(&mut version).value = Some(value);
-        }
-        Ok(version)
     }
 
     /// Runs `read` against one state snapshot on a blocking thread, so that long scans do not stall the async workers.
@@ -306,32 +259,6 @@ impl App {
             accepts_gzip: false,
         }
     }
-}
-
-pub(crate) fn decrypt_version(secrets: &Secrets, mut version: Version) -> Result<Version, Problem> {
-    if let Some(value) = decrypt_value(secrets, &version)? {
-        version.value = Some(value);
-    }
-    Ok(version)
-}
-
-/// Returns the plaintext of the version's value, or `None` if it is not encrypted.
-fn decrypt_value(secrets: &Secrets, version: &Version) -> Result<Option<ConfigValue>, Problem> {
-    let Some(encrypted) = version.value.as_ref().filter(|value| value.is_encrypted()) else {
-        return Ok(None);
-    };
-    if encrypted.is_erased() {
-        let detail = format!("version {} of {} was erased", version.number, version.key);
-        return Err(Problem::new(ProblemType::NotFound, detail));
-    }
-    let location = KeyPath {
-        namespace: &version.namespace,
-        key: &version.key,
-    };
-    secrets.decrypt(location, encrypted).map(Some).map_err(|error| {
-        tracing::error!(%error, "a secret value cannot be decrypted");
-        Problem::new(ProblemType::Internal, error.to_string())
-    })
 }
 
 /// Runs `work` on a blocking thread. A panic in it becomes a 500.

@@ -2,6 +2,5 @@
 
 pub(crate) mod linger;
 pub(crate) mod proxies;
-pub(crate) mod remote;
 pub(crate) mod serve;
 pub mod tls;

@@ -35,7 +35,8 @@ pub(crate) enum KeysError {
     Read { path: String, source: std::io::Error },
     /// A line is malformed. `line` is 1-based.
     #[error(
-        "line {line} of the encryption keys must be NAME:BASE64 with a name of 1 to 64 of [A-Za-z0-9._-] and 32 bytes"
+        "line {line} of the encryption keys must be NAME:BASE64 with a key of 32 bytes, and a name of 1 to 64 \
+         letters, digits, dots, dashes or underscores"
     )]
     Line { line: usize },
     /// The file is empty, too large, has too many keys or repeats a name.

@@ -82,17 +82,17 @@ impl<K: Ord + Clone> Shares<K> {
     /// Takes `amount` for `holder`, or returns `None` if it is unavailable or would exceed `quota`.
     pub(crate) fn take_within(&self, quota: Quota, holder: K, amount: usize) -> Option<Share<K>> {
         let mut usage = self.0.lock();
-        let held = usage.by_holder.get(&holder).copied().unwrap_or(0);
+        let taken = usage.by_holder.get(&holder).copied().unwrap_or(0);
         let limit = match quota {
             Quota::Fair => usage.free,
             Quota::AtMost(limit) => limit,
             Quota::Unlimited => usize::MAX,
         };
-        if amount > usage.free || held.saturating_add(amount) > limit {
+        if amount > usage.free || taken.saturating_add(amount) > limit {
             return None;
         }
         usage.free -= amount;
-        usage.by_holder.insert(holder.clone(), held + amount);
+        usage.by_holder.insert(holder.clone(), taken + amount);
         Some(Share {
             pool: self.clone(),
             holder,
@@ -112,9 +112,9 @@ impl<K: Ord> Share<K> {
         self.amount -= released;
         let mut usage = self.pool.0.lock();
         usage.free += released;
-        if let Some(held) = usage.by_holder.get_mut(&self.holder) {
-            *held -= released;
-            if *held == 0 {
+        if let Some(taken) = usage.by_holder.get_mut(&self.holder) {
+            *taken -= released;
+            if *taken == 0 {
                 usage.by_holder.remove(&self.holder);
             }
         }
@@ -144,11 +144,11 @@ mod tests {
     #[test]
     fn greedy_holder_leaves_capacity_for_others() {
         let shares = Shares::new(1024);
-        let held: Vec<_> = (1..=9).map(|holder| take_all(&shares, holder)).collect();
-        assert_eq!(held[0].len(), 512);
-        assert!(held.iter().all(|held| !held.is_empty()));
+        let taken: Vec<_> = (1..=9).map(|holder| take_all(&shares, holder)).collect();
+        assert_eq!(taken[0].len(), 512);
+        assert!(taken.iter().all(|taken| !taken.is_empty()));
         assert!(shares.take(10, 1).is_some(), "capacity remains");
-        drop(held);
+        drop(taken);
         assert_eq!(shares.in_use(), 0);
         assert!(shares.0.lock().by_holder.is_empty(), "no holder remains");
         assert_eq!(take_all(&shares, 1).len(), 512);
@@ -157,11 +157,11 @@ mod tests {
     #[tokio::test]
     async fn waiters_queue_per_holder_without_blocking_others() {
         let shares = Shares::new(100);
-        let held = shares.take(1, 50);
+        let taken = shares.take(1, 50);
         let (mut first, mut second) = (pin!(shares.take_when_free(1, 60)), pin!(shares.take_when_free(1, 1)));
         assert!(poll!(&mut first).is_pending());
         assert!(poll!(pin!(shares.take_when_free(2, 10))).is_ready());
-        drop(held);
+        drop(taken);
         assert!(poll!(&mut second).is_pending(), "it fits, but it is not its turn");
         assert!(poll!(&mut first).is_ready());
         assert!(poll!(&mut second).is_ready());
@@ -170,14 +170,14 @@ mod tests {
     #[tokio::test]
     async fn shrinking_share_admits_waiter() {
         let shares = Shares::new(100);
-        let mut held = shares.take(1, 50).expect("half is free");
+        let mut taken = shares.take(1, 50).expect("half is free");
         let mut waiter = pin!(shares.take_when_free(1, 30));
-        held.shrink_to(60);
+        taken.shrink_to(60);
         assert!(poll!(&mut waiter).is_pending());
-        held.shrink_to(10);
+        taken.shrink_to(10);
         assert_eq!(shares.in_use(), 10);
         assert!(poll!(&mut waiter).is_ready());
-        drop(held);
+        drop(taken);
         assert_eq!(shares.in_use(), 0);
     }
 

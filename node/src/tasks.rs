@@ -8,7 +8,5 @@ pub mod rotation;
 pub(crate) mod schedule;
 pub(crate) mod secret_marks;
 pub(crate) mod sweep;
-#[cfg(test)]
-pub(crate) mod test_store;
 pub mod watch;
 pub mod webhooks;

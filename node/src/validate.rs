@@ -25,7 +25,7 @@ use confman_schema::SchemaCache;
 use confman_store::{ReadError, SnapshotView, StateReader};
 use confman_validate::{CacheLimits, Host};
 pub(crate) use confman_validate::{MaskedRequest, baseline, is_withheld_from_projection};
-pub(crate) use confman_validate::{MayRead, SchemaImpact, compile_with_references, own_schema_text, projection_layout};
+pub(crate) use confman_validate::{SchemaImpact, compile_with_references, own_schema_text, projection_layout};
 use tokio::sync::Semaphore;
 
 use crate::budget::MemoryBudget;

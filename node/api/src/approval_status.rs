@@ -6,10 +6,15 @@ use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{CoveringPullRequest, PullRequestCheck};
 use confman_core::review_rules::ApproverRule;
-use confman_core::reviewers::{Approvals, OwnApproval, UnmetRule};
+use confman_core::reviewers::{Approvals, AwaitedAdmins, OwnApproval, UnmetRule};
 use confman_core::setting_name::show_keys;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+/// The most subjects that a message lists.
+const MAX_NAMES: usize = 8;
+const NOBODY_LEFT: &str = ", but too few people are left to approve, since no author of any revision can: an admin \
+                           must grant someone the role, or someone else must submit the change anew";
 
 /// What the nodes found out about the pull requests behind a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -118,17 +123,21 @@ pub struct ApprovalCountView {
     pub counted: usize,
     /// Number of approvals needed.
     pub needed: u8,
-    /// Number of unmet approver rules. An unmet `minNativeApprovals` counts as one.
+    /// Number of unmet approver rules. An unmet `minNativeApprovals` counts as one, and so does a missing admin once
+    /// there are enough approvals.
     pub unmet_rules: usize,
 }
 
 impl ApprovalCountView {
     /// Summarizes `approvals`.
     pub fn from_approvals(approvals: &Approvals) -> Self {
+        let lacks_admin = !approvals.has_all_sides && approvals.approvers.len() >= usize::from(approvals.required);
         Self {
             counted: approvals.approvers.len(),
             needed: approvals.required,
-            unmet_rules: approvals.unmet_rules.len() + usize::from(approvals.missing_native > 0),
+            unmet_rules: approvals.unmet_rules.len()
+                + usize::from(approvals.missing_native > 0)
+                + usize::from(lacks_admin),
         }
     }
 }
@@ -186,14 +195,15 @@ impl EffectiveRuleView {
     }
 }
 
-/// An approver rule that the request's approvals do not meet yet.
+/// A requirement that the request's approvals do not meet yet: an approver rule, an admin's approval, or a number of
+/// approvals that too few people can give.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UnmetRuleView {
     /// The namespace that sets the rule. Absent for a descendant that the caller may not read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub namespace: Option<NamespacePath>,
-    /// The rule's key patterns.
+    /// The rule's key patterns. Empty unless it is an approver rule.
     pub keys: Vec<String>,
     /// The subjects whose approvals count towards the rule.
     #[schema(value_type = Vec<String>)]
@@ -231,6 +241,47 @@ impl UnmetRuleView {
         }
     }
 
+    /// Builds the view of the `admins` whose approval is missing.
+    pub fn from_admins(admins: AwaitedAdmins, can_be_met: bool) -> Self {
+        let missing = usize::from(admins.count).saturating_sub(admins.approvers.len());
+        let others = admins.subjects.iter().filter(|it| !admins.approvers.contains(it));
+        let names: Vec<String> = others.take(MAX_NAMES).map(ToString::to_string).collect();
+        let ending = if can_be_met {
+            format!(", such as {}", names.join(" or "))
+        } else {
+            NOBODY_LEFT.to_owned()
+        };
+        Self {
+            message: format!(
+                "{} from an admin of {}{ending}",
+                describe_count(missing),
+                admins.namespace
+            ),
+            namespace: Some(admins.namespace),
+            keys: Vec::new(),
+            subjects: admins.subjects,
+            count: admins.count,
+            machines: false,
+            approvers: admins.approvers,
+            unmeetable: !can_be_met,
+        }
+    }
+
+    /// Builds the view of `approvals` that the `eligible` subjects are too few to complete.
+    pub fn too_few_people(namespace: NamespacePath, approvals: &Approvals, eligible: BTreeSet<Principal>) -> Self {
+        let missing = usize::from(approvals.required).saturating_sub(approvals.approvers.len());
+        Self {
+            namespace: Some(namespace),
+            keys: Vec::new(),
+            subjects: eligible,
+            count: approvals.required,
+            machines: false,
+            approvers: approvals.approvers.clone(),
+            message: format!("{}{NOBODY_LEFT}", describe_count(missing)),
+            unmeetable: true,
+        }
+    }
+
     /// Marks the rule as one that nobody can meet, and says what to do about it.
     #[must_use]
     pub fn unmeetable(mut self) -> Self {
@@ -244,4 +295,8 @@ impl UnmetRuleView {
         };
         self
     }
+}
+
+fn describe_count(approvals: usize) -> String {
+    format!("{approvals} approval{}", if approvals == 1 { "" } else { "s" })
 }

@@ -8,10 +8,10 @@ use utoipa::ToSchema;
 /// Something that happened to a request, and that its authors have not dealt with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AttentionView {
-    /// `question`, `outdated`, `rejected`, `superseded`, `rolloutFailed`, `undone` or `standby`.
+    /// `question`, `outdated`, `rejected`, `amended`, `superseded`, `rolloutFailed`, `undone` or `standby`.
     #[schema(example = "question")]
     pub kind: String,
-    /// Who asked, rejected or undid.
+    /// Who asked, rejected, amended or undid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub by: Option<Principal>,

@@ -49,6 +49,12 @@ pub struct DiffEntryView {
     /// Size and digest of the new value, if it is binary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after_binary: Option<BinaryView>,
+    /// True if the old value is a secret reference, which looks like text in JSON.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub before_secret_ref: bool,
+    /// True if the new value is a secret reference.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub after_secret_ref: bool,
 }
 
 /// The size and digest of a binary value, without its content.
@@ -114,6 +120,8 @@ impl DiffView {
 
 impl DiffEntryView {
     fn from_entry(entry: DiffEntry) -> Self {
+        let before_secret_ref = matches!(entry.before, Some(DiffContent::SecretRef(_)));
+        let after_secret_ref = matches!(entry.after, Some(DiffContent::SecretRef(_)));
         let (before, before_binary) = split_content(entry.before);
         let (after, after_binary) = split_content(entry.after);
         Self {
@@ -123,6 +131,8 @@ impl DiffEntryView {
             after,
             before_binary,
             after_binary,
+            before_secret_ref,
+            after_secret_ref,
         }
     }
 }
@@ -131,7 +141,7 @@ impl DiffEntryView {
 fn split_content(content: Option<DiffContent>) -> (Option<Box<RawValue>>, Option<BinaryView>) {
     match content {
         None => (None, None),
-        Some(DiffContent::Json(text)) => (RawValue::from_string(text).ok(), None),
+        Some(DiffContent::Json(text) | DiffContent::SecretRef(text)) => (RawValue::from_string(text).ok(), None),
         Some(DiffContent::Binary { size, digest }) => (None, Some(BinaryView { size, digest })),
     }
 }
@@ -154,6 +164,15 @@ mod tests {
         let back: DiffView = serde_json::from_str(&text).expect("and parses");
         assert_eq!(back.entries[0].before.as_ref().map(|raw| raw.get()), Some("null"));
         assert!(back.entries[1].after.is_none());
+    }
+
+    #[test]
+    fn secret_reference_differs_from_the_same_text() {
+        let reference = ConfigValue::from_reference("env://A").expect("a reference");
+        let text = ConfigValue::from_text("env://A").expect("text");
+        let view = DiffView::from_diff(diff(Some(&reference), Some(&text), false), false);
+        assert!(view.entries[0].before_secret_ref);
+        assert!(!view.entries[0].after_secret_ref);
     }
 
     #[test]

@@ -16,6 +16,7 @@
 //! | `PUT namespaces` | [`DeclareNamespace`] |
 //! | `POST namespaces:release` | [`ReleaseNamespace`] |
 //! | `PUT managed-keys` | [`RecordManagedKeys`] |
+//! | `POST manual-changes` | [`RecordManualChange`] |
 //! | `POST publish-requests` | [`SubmitRequest`] |
 //! | `POST publish-requests/{id}:review` | [`ReviewRequest`], with the decision in the stamp |
 //! | `POST publish-requests/{id}:withdraw` | [`WithdrawRequest`] |
@@ -62,9 +63,9 @@ pub use confman_core::managed_keys::ManagedKeys;
 pub use confman_core::namespace::{Claim, ConfigNamespace, Governance, NamespaceSettings};
 pub use confman_core::outcome::{Outcome, Rejection};
 pub use confman_core::proposal::{
-    DeclareNamespace, DeclaredAccess, DeclaredLogins, DeclaredRoles, FailedRollout, GovernCluster, RecordManagedKeys,
-    RegisterStampKey, ReleaseNamespace, RetireStampKey, Review as ReviewSource, ReviewRequest, SubmitRequest,
-    WithdrawCause, WithdrawRequest,
+    DeclareNamespace, DeclaredAccess, DeclaredLogins, DeclaredRoles, FailedRollout, GovernCluster, ManualAction,
+    RecordManagedKeys, RecordManualChange, RegisterStampKey, ReleaseNamespace, RetireStampKey, Review as ReviewSource,
+    ReviewRequest, SubmitRequest, WithdrawCause, WithdrawRequest,
 };
 pub use confman_core::publish_request::{
     Decision, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step, StepKind, Subject,

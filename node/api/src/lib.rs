@@ -40,6 +40,7 @@ pub mod delivery;
 pub mod deploy;
 pub mod diff;
 pub mod draft;
+pub mod dry_run;
 pub mod effective;
 pub mod effective_change;
 pub mod encryption;
@@ -70,6 +71,7 @@ pub mod routes;
 pub mod schema;
 pub mod search;
 pub mod spring;
+pub mod subtree;
 #[cfg(feature = "supervisor")]
 pub mod supervisor;
 pub mod target;

@@ -181,6 +181,7 @@ impl NamespaceView {
             schema_bound_at: _,
             created_over_keys: _,
             released: _,
+            role_clock: _,
         } = namespace;
         Self {
             path: path.clone(),

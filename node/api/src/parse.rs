@@ -12,8 +12,8 @@ pub struct ParsedView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "yaml")]
     pub format: Option<String>,
-    /// The `changes` of a change set, sorted by key. Empty if any message is an error. With `namespace`, they include
-    /// the deletion of items that are left over from a longer flattened list.
+    /// The `changes` of a change set, sorted by key. Empty if any message is an error. With `namespace`, text takes
+    /// the type of the live value or the schema, and items that are left over from a longer flattened list are deleted.
     pub changes: Vec<KeyChangeBody>,
     /// Diagnostics about the file: notes first, then warnings, then errors.
     pub messages: Vec<ParseMessageView>,

@@ -4,11 +4,13 @@ use confman_core::ids::ConfigKey;
 use confman_core::outcome::Rejection;
 use confman_core::schema::Violation;
 use confman_core::setting_name::show_keys;
+use confman_core::value::ValueError;
 use confman_core::warning::Warning;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::schema::{ObjectBuilder, SchemaType, Type};
 
+use crate::limits;
 use crate::merge::ConflictedFile;
 
 /// Media type of a problem.
@@ -139,6 +141,7 @@ impl ProblemType {
             Rejection::ClusterAlreadyInitialised { .. }
             | Rejection::NewerClusterVersion { .. }
             | Rejection::StaleGovernanceStamp
+            | Rejection::NamespaceDeleted { .. }
             | Rejection::PathClaimed { .. }
             | Rejection::NameTaken { .. }
             | Rejection::RequestIdReused { .. }
@@ -269,14 +272,25 @@ impl Problem {
         }
     }
 
+    /// Creates the response to a value that cannot be parsed, or exceeds a limit.
+    pub fn from_value_error(error: &ValueError) -> Self {
+        let problem = |kind| Self::new(kind, error.to_string()).field("value");
+        match error {
+            ValueError::TooLarge { .. } => problem(ProblemType::TooLarge).limit(limits::VALUE.format_value()),
+            ValueError::TooDeep { .. } => problem(ProblemType::InvalidBody).limit(limits::VALUE_DEPTH.format_value()),
+            ValueError::Malformed(_)
+            | ValueError::InexactNumber(_)
+            | ValueError::DuplicateMember(_)
+            | ValueError::BadReference { .. }
+            | ValueError::BadBase64(_) => problem(ProblemType::InvalidBody),
+        }
+    }
+
     /// Creates the response to a command that the state machine rejected.
     pub fn from_rejection(rejection: Rejection) -> Self {
         let mut problem = Self::new(ProblemType::for_rejection(&rejection), rejection.to_string());
         if let Rejection::InvalidField { field, .. } | Rejection::BelowFloor { field, .. } = &rejection {
             problem.field = Some(field.clone());
-        }
-        if let Rejection::ApprovalRequired { .. } = &rejection {
-            problem.detail.push_str(" with POST /api/v1/publish-requests");
         }
         if let Rejection::ValidationFailed { violations } = &rejection {
             for mut violation in violations.iter().cloned() {
@@ -339,7 +353,7 @@ mod tests {
     /// The problem URIs link to these pages.
     #[test]
     fn every_problem_type_has_matching_docs_page() {
-        let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/problems");
+        let dir = std::path::Path::new("../../docs/problems");
         let index = std::fs::read_to_string(dir.join("README.md")).expect("docs/problems has an index");
         for kind in ProblemType::ALL {
             let (name, status) = (kind.name(), kind.status());
@@ -360,13 +374,13 @@ mod tests {
     }
 
     #[test]
-    fn approval_required_problem_names_submit_route() {
+    fn approval_required_problem_names_the_way_out() {
         let namespace = confman_core::ids::NamespacePath::root();
         let problem = Problem::from_rejection(Rejection::ApprovalRequired {
             namespace,
             cause: String::new(),
         });
-        let expected = "/ requires approval; submit a publish request with POST /api/v1/publish-requests";
+        let expected = "/ requires approval; submit a publish request";
         assert_eq!(problem.detail, expected);
     }
 

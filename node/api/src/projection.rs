@@ -259,6 +259,9 @@ pub struct NamespaceStatus {
     /// effect.
     #[serde(default)]
     pub is_undelegated: bool,
+    /// True if a recursive deletion has ended the path, and it has not been created again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_deleted: bool,
     /// The webhooks whose last delivery attempt failed.
     #[serde(default)]
     pub failing_webhooks: Vec<FailingWebhook>,

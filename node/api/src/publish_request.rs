@@ -30,6 +30,7 @@ use crate::erasure::RequestErasureView;
 use crate::names::{object_name, request_name};
 use crate::publishing::with_options;
 pub use crate::request_object::ObjectView;
+use crate::subtree::SubtreeView;
 use crate::temporary::TemporaryView;
 
 // Re-exported for admission and clients: the content that stamps and approvals are bound to.
@@ -89,6 +90,9 @@ with_options! {
         /// True if the governance change deletes the namespace.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub deletes_namespace: bool,
+        /// True if it also deletes everything in and below the namespace, which `review.subtree` lists.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub deletes_subtree: bool,
         /// True if the governance change adds root admins at `publishAt` without approval, unless a root admin rejects
         /// it. Someone with access to a node has asked for that.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -272,7 +276,8 @@ pub struct ReviewView {
     /// What the caller's approval of an open request would do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub own_approval: Option<OwnApprovalView>,
-    /// The approver rules that an open request does not meet yet.
+    /// What an open request needs besides its number of approvals: the unmet approver rules, then the admins whom no
+    /// other missing approval implies. It also says if too few people are left to approve.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmet_rules: Vec<UnmetRuleView>,
     /// How many more approvals `minNativeApprovals` needs in Confman, besides those of the pull requests.
@@ -311,9 +316,17 @@ pub struct ReviewView {
     /// `inherit` needs several approvals.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_admin: bool,
+    /// What a recursive deletion ends, as of its submission.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subtree: Option<SubtreeView>,
     /// The descendant namespaces that the change affects, while the request is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub impact: Option<ImpactView>,
+    /// For an open request: the namespaces whose rollouts would take its values to applications in stages, of those that
+    /// the caller may read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub rollouts: Vec<NamespacePath>,
     /// The schedule or freeze that would keep an open request from being published on approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting: Option<WaitingView>,
@@ -815,6 +828,7 @@ impl PublishRequestView {
 
         let expected_revision = request.spec().and_then(|spec| spec.expected_revision);
         let (deletes_namespace, recovers_admins) = (request.deletes_namespace(), request.is_admin_recovery());
+        let deletes_subtree = request.subtree().is_some();
         let erasure = RequestErasureView::from_request(&request);
 
         let PublishRequest {
@@ -838,7 +852,7 @@ impl PublishRequestView {
             waits_for_publisher: _,
             key_states: _,
             options,
-            is_held: _,
+            is_delayed: _,
             undone,
             inheritance: _,
             requirements: _,
@@ -868,6 +882,7 @@ impl PublishRequestView {
             changes,
             governance,
             deletes_namespace,
+            deletes_subtree,
             recovers_admins,
 
             digest,

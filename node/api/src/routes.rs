@@ -13,12 +13,12 @@ use self::operation::{
 };
 pub use self::parameters::Parameter;
 use self::parameters::{
-    AZURE_KEY_PARAMS, AZURE_LIST_PARAMS, CONSUL_PARAMS, CONSUL_STATUS_PARAMS, ENCRYPTION_KEYS_PARAMS, ERASE_PARAMS,
-    LIST_REQUESTS_PARAMS, NAMESPACE_STATUS_PARAMS, NAMESPACES_BY_OBJECT_PARAMS, NONE, PAGED_READ_PARAMS, PARSE_PARAMS,
-    PROJECTION_PARAMS, PUBLICATIONS_PARAMS, READ_AUDIT_PARAMS, READ_CONFIG_PARAMS, READ_DRAFTS_PARAMS,
-    READ_HISTORY_PARAMS, READ_SCHEMA_PARAMS, READ_VIEW_PARAMS, READERS_PARAMS, READINESS_PARAMS,
-    REQUESTS_BY_STATE_PARAMS, SINGLE_READ_PARAMS, SPRING_FILE_PARAMS, SUBMIT_PARAMS, VERIFY_AUDIT_PARAMS, WATCH_PARAMS,
-    WRITE_DRAFT_PARAMS, WRITE_NAMESPACE_PARAMS, WRITE_VALUE_PARAMS,
+    ACTION_PARAMS, AZURE_KEY_PARAMS, AZURE_LIST_PARAMS, CONSUL_PARAMS, CONSUL_STATUS_PARAMS, DELETE_NAMESPACE_PARAMS,
+    ENCRYPTION_KEYS_PARAMS, ERASE_PARAMS, LIST_REQUESTS_PARAMS, NAMESPACE_STATUS_PARAMS, NAMESPACES_BY_OBJECT_PARAMS,
+    NONE, PAGED_READ_PARAMS, PARSE_PARAMS, PROJECTION_PARAMS, PUBLICATIONS_PARAMS, READ_AUDIT_PARAMS,
+    READ_CONFIG_PARAMS, READ_DRAFTS_PARAMS, READ_HISTORY_PARAMS, READ_SCHEMA_PARAMS, READ_VIEW_PARAMS, READERS_PARAMS,
+    READINESS_PARAMS, REQUESTS_BY_STATE_PARAMS, SINGLE_READ_PARAMS, SPRING_FILE_PARAMS, SUBMIT_PARAMS,
+    VERIFY_AUDIT_PARAMS, WATCH_PARAMS, WRITE_DRAFT_PARAMS, WRITE_NAMESPACE_PARAMS, WRITE_VALUE_PARAMS,
 };
 use crate::readers::Protocol;
 
@@ -200,21 +200,24 @@ routes! {
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["OpenRequestBody", "ChangeSetBody"]),
         success: Success::Created("the request", "PublishRequestView");
     DecidePublishRequest: Public Post "/api/v1/publish-requests/{id}/{action}", Known,
-        "Decides a publish request; the action is `approve`, `reject`, `withdraw`, `publish` or `undo`", NONE,
+        "Decides a publish request; the action is `approve`, `reject`, `withdraw`, `publish` or `undo`",
+        ACTION_PARAMS,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Optional("DecisionBody"),
         success: Success::Json("the request", &["PublishRequestView"]);
     Parse: Public Post "/api/v1/parse", Known,
         "Parses a configuration file into the changes of a change set, and stores nothing", PARSE_PARAMS,
         body: BodyKind::File, success: Success::Json("the file's keys, or the errors that it has", &["ParsedView"]);
     RollBack: Public Post "/api/v1/rollback/{*path}", Known,
-        "Rolls back to an earlier version: immediately, or by a publish request if the namespace requires it", NONE,
+        "Rolls back to an earlier version: immediately, or by a publish request if the namespace requires it",
+        ACTION_PARAMS,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["RollbackBody"]),
         success: Success::Json("the new version", &["WrittenView"]), accepted: PENDING_REQUEST_RESPONSE;
     AdminRollBack: Public Post "/api/v1/admin/rollback", Known,
-        "Rolls back to an earlier version, with the namespace and key in the body", NONE,
+        "Rolls back to an earlier version, with the namespace and key in the body", ACTION_PARAMS,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["NamedRollbackBody"]),
         success: Success::Json("the new version", &["WrittenView"]), accepted: PENDING_REQUEST_RESPONSE;
-    ListNamespaces: Public Get "/api/v1/namespaces", Known, "Lists the namespaces that the caller may read", PAGED_READ_PARAMS,
+    ListNamespaces: Public Get "/api/v1/namespaces", Known, "Lists the namespaces that the caller may read",
+        parameters::LIST_NAMESPACES_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of namespaces", &["NamespacePage"]);
     CreateNamespace: Public Post "/api/v1/namespaces", Known, "Creates a namespace", NONE,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["CreateNamespaceBody"]),
@@ -228,9 +231,9 @@ routes! {
         "Creates or replaces a namespace, or one part of it; a loosening change becomes a publish request", WRITE_NAMESPACE_PARAMS,
         headers: IDEMPOTENCY_HEADERS,
         body: BodyKind::Json(&["NamespaceSettings", "RolesView", "SchemaBindingView", "WorkflowView", "FreezeSettingView", "Webhooks"]),
-        success: Success::Json("the updated namespace, or with `dryRun` the schema violations",
+        success: Success::Json("the updated namespace, or with `dryRun` what the write would do",
             &["NamespaceWrittenView", "SchemaReport"]), accepted: PENDING_GOVERNANCE_RESPONSE;
-    DeleteNamespace: Public Delete "/api/v1/namespaces/{*path}", Known, "Deletes an empty namespace", NONE,
+    DeleteNamespace: Public Delete "/api/v1/namespaces/{*path}", Known, "Deletes an empty namespace, or requests the deletion of a subtree", DELETE_NAMESPACE_PARAMS,
         headers: IDEMPOTENCY_HEADERS, success: Success::NoContent, accepted: PENDING_GOVERNANCE_RESPONSE;
     ListSchemas: Public Get "/api/v1/schemas", Known, "Lists the stored schemas that the caller may read", PAGED_READ_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of schemas", &["SchemaPage"]);
@@ -340,6 +343,8 @@ routes! {
     ManagedKeys: Internal Get "/internal/v1/managed-keys", Operator,
         "Lists the keys that each `ConfigSet` of a namespace manages", NAMESPACE_STATUS_PARAMS;
     RecordManagedKeys: Internal Put "/internal/v1/managed-keys", Operator, "Records the keys that a `ConfigSet` manages", NONE;
+    RecordManualChange: Internal Post "/internal/v1/manual-changes", Operator,
+        "Audits a pause or hand edit of a `ConfigMap`", NONE;
     Projection: Internal Get "/internal/v1/projection", Operator,
         "Reads the published values of a projected namespace, as files", PROJECTION_PARAMS;
     Publications: Internal Get "/internal/v1/publications", Operator,
@@ -358,7 +363,7 @@ routes! {
         "Stops one person's approval from counting", NONE, headers: IDEMPOTENCY_HEADERS,
         body: BodyKind::Json(&["DismissalBody"]), success: Success::Json("the request", &["PublishRequestView"]);
     ActivateStandby: Public Post "/api/v1/publish-requests/{id}/activate", Known,
-        "Activates a standby change, or ends its activation", NONE, headers: IDEMPOTENCY_HEADERS,
+        "Activates a standby change, or ends its activation", ACTION_PARAMS, headers: IDEMPOTENCY_HEADERS,
         body: BodyKind::Json(&["ActivationBody"]), success: Success::Json("the activation", &["PublishRequestView"]);
     ListComments: Public Get "/api/v1/publish-requests/{id}/comments", Known,
         "Lists the comments on a publish request, oldest first", parameters::COMMENTS_PARAMS,
@@ -411,10 +416,10 @@ routes! {
         success: Success::Json("the rollout", &["RolloutView"]);
     Rollout: Public Get "/api/v1/rollouts/{*path}", Known, "Reads which published changes a namespace's applications get",
         NONE, success: Success::Json("the rollout", &["RolloutView"]);
-    DecideRolloutRoot: Public Post "/api/v1/rollouts", Known, "Promotes or aborts the rollout of the root namespace", NONE,
-        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["RolloutDecisionBody"]),
+    DecideRolloutRoot: Public Post "/api/v1/rollouts", Known, "Promotes or aborts the rollout of the root namespace",
+        ACTION_PARAMS, headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["RolloutDecisionBody"]),
         success: Success::Json("the rollout", &["RolloutView"]);
-    DecideRollout: Public Post "/api/v1/rollouts/{*path}", Known, "Promotes or aborts a rollout", NONE,
+    DecideRollout: Public Post "/api/v1/rollouts/{*path}", Known, "Promotes or aborts a rollout", ACTION_PARAMS,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["RolloutDecisionBody"]),
         success: Success::Json("the rollout", &["RolloutView"]);
     RolloutState: Internal Get "/internal/v1/rollout", Operator, "Reads a namespace's rollout",

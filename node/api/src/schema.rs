@@ -1,5 +1,6 @@
 //! Response types for stored JSON Schemas, and for the dry run of binding a schema to a namespace.
 
+use confman_core::access_loss::AccessLoss;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::schema::Violation;
@@ -74,7 +75,7 @@ pub struct SchemaWrittenView {
     pub revision: u64,
 }
 
-/// The violations that a schema would cause if it were bound to a namespace.
+/// What a change of settings would do. For a schema, the violations that it would cause if it were bound.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SchemaReport {
@@ -84,9 +85,47 @@ pub struct SchemaReport {
     pub live: Vec<Violation>,
     /// Open publish requests that violate the schema, and so could no longer be published.
     pub requests: Vec<BrokenRequestView>,
-    /// The keywords that would not apply. For roles, the standby changes that would return to review.
+    /// The keywords that would not apply, the standby changes that would return to review, the requests that would be
+    /// withdrawn, and the rules that nobody could meet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<Warning>,
+    /// Who would lose access to the namespace, the caller first. Only the caller's groups are known, so anyone else may
+    /// keep through a group what they lose by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub access_losses: Vec<AccessLossView>,
+}
+
+/// Someone whom a change of settings leaves a weaker role, or no access to secrets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct AccessLossView {
+    /// The user, group, service account or API key.
+    #[schema(value_type = String)]
+    pub subject: Principal,
+    /// Their strongest role now, own or inherited.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<String>,
+    /// Their strongest role afterwards. Absent if they have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remaining_role: Option<String>,
+    /// Whether they can read secrets now, and not afterwards.
+    pub loses_secrets: bool,
+    /// Whether they lose nothing until the change is approved.
+    pub waits_for_approval: bool,
+}
+
+impl AccessLossView {
+    /// Describes `loss` for a response.
+    pub fn new(loss: AccessLoss, waits_for_approval: bool) -> Self {
+        let AccessLoss { subject, before, after } = loss;
+        Self {
+            subject,
+            role: before.role.map(|role| role.to_string()),
+            remaining_role: after.role.map(|role| role.to_string()),
+            loses_secrets: before.reads_secrets && !after.reads_secrets,
+            waits_for_approval,
+        }
+    }
 }
 
 /// An open request that a schema would block.

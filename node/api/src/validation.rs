@@ -21,7 +21,8 @@ pub fn validate(body: &impl Validate<Context = ()>) -> Result<(), Problem> {
     let Some((path, error)) = violations.as_ref().and_then(|report| report.iter().next()) else {
         return Ok(());
     };
-    let invalid = |detail| Problem::new(ProblemType::InvalidBody, detail).field(to_camel_case(&path.to_string()));
+    let field = to_camel_case(&path.to_string());
+    let invalid = |detail: &str| Problem::new(ProblemType::InvalidBody, format!("{field}: {detail}")).field(&field);
     Err(match error.message().split_once(LIMIT_SEPARATOR) {
         Some((detail, limit)) => invalid(detail).limit(limit),
         None => invalid(error.message()),
@@ -50,7 +51,7 @@ pub fn parse_node_id(text: &str) -> Option<u64> {
 pub(crate) fn node_id(text: &str, (): &()) -> garde::Result {
     parse_node_id(text).map(drop).ok_or_else(|| {
         Error::new(format!(
-            "it is a node id as GET /admin/status shows it{LIMIT_SEPARATOR}a decimal number in quotes"
+            "it is a node id as the cluster status shows it{LIMIT_SEPARATOR}a decimal number in quotes"
         ))
     })
 }

@@ -85,6 +85,10 @@ pub struct RoleView {
     /// The role: `viewer`, `secretReader`, `editor`, `publisher` or `admin`.
     #[schema(value_type = String, example = "viewer")]
     pub role: Role,
+    /// When the role ends, if it is temporary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub until: Option<Timestamp>,
 }
 
 /// Health of a node.

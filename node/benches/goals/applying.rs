@@ -100,7 +100,7 @@ impl Replica {
         self.validator.prepare(&mut command).expect("validation works");
         let proposal = Proposal {
             proposed_at: now(),
-            trace_id: Some("4bf92f3577b34da6a3ce929d0e0e4736".to_owned()),
+            trace_id: Some("4bf92f3577b34da6a3ce929d0e0e4736".into()),
             idempotency: None,
             command,
         };
@@ -151,7 +151,7 @@ pub(super) fn create_namespace(path: &NamespacePath, schema: Option<String>) -> 
 pub(super) fn put(namespace: &NamespacePath, key: &str, text: &str) -> Command {
     Command::PutEntry(PutEntry {
         actor: Actor {
-            ip: Some("10.0.0.1".to_owned()),
+            ip: Some("10.0.0.1".into()),
             ..admin()
         },
         namespace: namespace.clone(),

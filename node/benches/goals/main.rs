@@ -1,4 +1,4 @@
-//! Microbenchmarks of the node's CPU work, each compared with its time budget. `make bench-node` runs them.
+//! Microbenchmarks of the node's CPU work, each compared with its time budget. `make bench NAME=node` runs them.
 
 mod applying;
 mod descendants;

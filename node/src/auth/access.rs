@@ -17,12 +17,23 @@ pub(crate) use confman_core::snapshot::iter_ancestry;
 pub(crate) use confman_core::snapshot::{inheritance_layers, lineage};
 use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
+use confman_views::permissions::Permissions;
 
 use super::caller::AuthenticatedCaller;
 use super::notes::note_denial;
 
 /// All config namespaces, by path.
 pub type Namespaces = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
+
+impl Permissions for AuthenticatedCaller {
+    fn is_allowed(&self, namespaces: &Namespaces, action: Action, path: &NamespacePath) -> bool {
+        is_allowed(namespaces, self, action, path)
+    }
+
+    fn may_read_request(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> bool {
+        may_read_request(view, self, request)
+    }
+}
 
 /// Returns `true` if both the caller's role at `path` (own or inherited) and their credential's scope allow `action`.
 ///

@@ -43,8 +43,8 @@ impl AuthenticatedCaller {
     pub fn anonymous() -> Self {
         let mut caller = Self::unrestricted(Actor::new(Principal {
             kind: PrincipalKind::User,
-            realm: ANONYMOUS_REALM.to_owned(),
-            name: "anonymous".to_owned(),
+            realm: ANONYMOUS_REALM.into(),
+            name: "anonymous".into(),
         }));
         caller.scope.read_only = true;
         caller

@@ -112,8 +112,8 @@ fn login_from_certificate(leaf: &CertificateDer<'_>) -> Option<VerifiedLogin> {
         && organisations.iter().all(|organisation| is_valid_name(organisation));
     let principal = |kind, name: &str| Principal {
         kind,
-        realm: CERTIFICATE_REALM.to_owned(),
-        name: name.to_owned(),
+        realm: CERTIFICATE_REALM.into(),
+        name: name.into(),
     };
     let group = |name: &str| principal(PrincipalKind::Group, name);
     is_valid.then(|| VerifiedLogin {

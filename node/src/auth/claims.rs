@@ -171,8 +171,8 @@ fn extract_principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Pri
 
             Ok(Principal {
                 kind: PrincipalKind::User,
-                realm: issuer.realm.clone(),
-                name: name.to_owned(),
+                realm: issuer.realm.as_str().into(),
+                name: name.into(),
             })
         }
 
@@ -210,8 +210,8 @@ fn extract_groups(claims: &Map<String, Value>, issuer: &Issuer) -> Result<BTreeS
         let name = name.ok_or_else(|| invalid_claim(claim, expected))?;
         Ok(Principal {
             kind: PrincipalKind::Group,
-            realm: issuer.realm.clone(),
-            name: name.to_owned(),
+            realm: issuer.realm.as_str().into(),
+            name: name.into(),
         })
     };
     // Some providers send an empty name for "no group", which can grant nothing.

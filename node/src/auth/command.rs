@@ -3,7 +3,7 @@
 
 use confman_core::login::{self, LoginToken};
 use confman_core::principal::Actor;
-use confman_core::proposal::Command;
+use confman_core::proposal::{Command, Review};
 
 use super::authenticator::{Authenticator, LoginError};
 use super::credential::Credential;
@@ -21,7 +21,9 @@ pub(crate) enum CredentialError {
     /// A Kubernetes login sent a change of values, which must come as a Kubernetes object.
     #[error(
         "a Kubernetes login changes values only through a PublishRequest, which needs a ConfigNamespace for the path. \
-         If the path has none, or it was deleted, apply one first"
+         If the path has none, apply one first. To submit with only a Confman role, ask an admin of the path to list \
+         http in its workflow.channels. To delete the namespace with its values, run \
+         `kubectl confman delete PATH --recursive`"
     )]
     KubernetesOnly,
     /// A Kubernetes login sent a review that belongs into the status of the request's object.
@@ -35,14 +37,19 @@ impl Credential {
     /// Rejects a command that a Kubernetes login may not send.
     ///
     /// A request that came from a Kubernetes object is reviewed in that object, where RBAC and the admission policies
-    /// apply. Any other has no place for a stamp, so a login reviews it over HTTP, as a token does, and the state machine
-    /// checks that this channel is open.
+    /// apply. Any other has no place for a stamp, so a login reviews it over HTTP. The state machine counts that as
+    /// either channel. A login submits over HTTP only where the workflow lists that channel.
     pub(crate) fn check_permits(
         &self,
         authenticator: &Authenticator,
         command: &Command,
     ) -> Result<(), CredentialError> {
         if self.login_token().is_none() || login::allows_command(command) {
+            return Ok(());
+        }
+        if let Command::OpenRequest(request) = command
+            && authenticator.source().takes_requests_from_logins(&request.namespace)
+        {
             return Ok(());
         }
         let (Command::ApproveRequest(review)
@@ -73,6 +80,12 @@ impl Credential {
             let fresh = LoginToken::parse(text).and_then(|token| token.check_fresh(now()));
             fresh.map_err(LoginError::from)?;
         }
+        if let Command::ApproveRequest(request) | Command::PublishApproved(request) | Command::UndoRequest(request) =
+            &mut command
+            && let Review::Authenticated(review) = &mut request.review
+        {
+            review.is_kubernetes_login &= self.login_token().is_some();
+        }
         match (self, command.caller_mut()) {
             (Self::Operator, None) => {}
             (Self::Operator, Some(_)) | (_, None) => return Err(CredentialError::WrongKind),
@@ -96,9 +109,7 @@ mod tests {
     use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
     use confman_core::namespace::Claim;
     use confman_core::principal::Principal;
-    use confman_core::proposal::{
-        AuthenticatedReview, Precondition, PutEntry, ReleaseNamespace, Review, ReviewRequest,
-    };
+    use confman_core::proposal::{AuthenticatedReview, Precondition, PutEntry, ReleaseNamespace, ReviewRequest};
     use confman_core::value::ConfigValue;
 
     use super::*;
@@ -137,7 +148,7 @@ mod tests {
     async fn api_key_overrides_claimed_actor() {
         let key = generate("test").expect("a random key");
         let credential = Credential::ApiKey(key.as_str().into());
-        let ip = Some("10.0.0.1".to_owned());
+        let ip: Option<confman_core::text::SmolStr> = Some("10.0.0.1".into());
         let claimed = Actor {
             principal: Principal::user("root"),
             groups: [Principal::group("admins")].into(),
@@ -167,6 +178,7 @@ mod tests {
                 actor: actor.clone(),
                 digest: Digest::of(b""),
                 comment: None,
+                is_kubernetes_login: false,
             }),
             verdict: None,
         };

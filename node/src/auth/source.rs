@@ -11,7 +11,9 @@ use confman_store::StateReader;
 use confman_core::api_key::ApiKeyRecord;
 use confman_core::digest::Digest;
 use confman_core::identity::{Identity, Issuer};
-use confman_core::ids::{ClusterId, RequestId};
+use confman_core::ids::{ClusterId, NamespacePath, RequestId};
+use confman_core::login;
+use confman_core::snapshot::lineage;
 use confman_core::state::StateView as _;
 
 use super::service_accounts::{Mounted, ServiceAccountIssuer};
@@ -38,6 +40,10 @@ pub trait AuthSource: Send + Sync {
     }
     /// Returns whether this request exists, and has no Kubernetes object that could take a review of it.
     fn is_request_without_object(&self, _id: &RequestId) -> bool {
+        false
+    }
+    /// Returns whether a login may submit a request in `namespace` without a Kubernetes object.
+    fn takes_requests_from_logins(&self, _namespace: &NamespacePath) -> bool {
         false
     }
 }
@@ -130,6 +136,10 @@ impl AuthSource for StateAuthSource {
             None
         });
         request.is_some_and(|request| request.review_stamp_binding().is_none())
+    }
+
+    fn takes_requests_from_logins(&self, namespace: &NamespacePath) -> bool {
+        login::allows_submission(&lineage(&self.state.namespaces(), namespace))
     }
 }
 

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use confman_core::access::{Action, allows};
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::ConfigNamespace;
+use confman_core::namespace::{ConfigNamespace, is_authorized};
 use confman_core::schema_access::inherited_bindings;
 use confman_core::snapshot::{descendant_namespaces, descendant_prefix};
 use confman_store::SnapshotView;
 
-use super::access::{Namespaces, is_allowed};
+use super::access::{Namespaces, is_allowed, iter_ancestry};
 use super::caller::AuthenticatedCaller;
 use super::notes::note_denial;
 
@@ -29,10 +29,14 @@ impl Subtrees {
         }
     }
 
-    /// The subtrees outside which `caller` may not perform `action`. Inside, `inherit: false` can still forbid it.
+    /// The subtrees outside which `caller` may not perform `action`. Inside, a namespace can still block inherited roles.
     pub(crate) fn allowing(view: &SnapshotView<'_>, caller: &AuthenticatedCaller, action: Action) -> Self {
         let assigned = view.assigned_roles(&caller.person);
-        let all = Self::new(assigned.filter(|(_, role)| allows(*role, action)).map(|(path, _)| path));
+        let paths = assigned.filter(|(_, role)| allows(*role, action)).map(|(path, _)| path);
+        // The index also has the temporary roles that have ended.
+        let all = Self::new(
+            paths.filter(|path| is_authorized(iter_ancestry(view.namespaces(), path), &caller.person, action)),
+        );
         match &caller.scope.namespace {
             Some(scope) => all.within(scope),
             None => all,

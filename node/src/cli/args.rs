@@ -245,7 +245,7 @@ pub struct WebhookArgs {
     #[arg(long, env = "CONFMAN_WEBHOOK_CA_FILE")]
     pub webhook_ca_file: Option<PathBuf>,
     /// Where people reach the nodes, such as `https://confman.example.com`. Slack and Teams messages link to the console there.
-    #[arg(long, env = "CONFMAN_CONSOLE_URL", value_parser = webhooks::payload::parse_console_origin)]
+    #[arg(long, env = "CONFMAN_CONSOLE_URL", value_parser = webhooks::payload::parse_console_url)]
     pub console_url: Option<String>,
 }
 

@@ -49,11 +49,7 @@ fn describe_role(app: &App, person: &Principal, namespace: &NamespacePath) -> Op
     let state = app.reader.state();
     let cluster = state.cluster().filter(|_| person.kind == PrincipalKind::User)?;
     let lineage = lineage(&state.namespaces(), namespace);
-    let subjects = || {
-        lineage
-            .iter()
-            .flat_map(|it| it.settings.governance.roles.values().flatten())
-    };
+    let subjects = || lineage.iter().flat_map(|it| it.settings.governance.subjects());
     // Someone whom a role names exactly has another problem.
     if subjects().any(|subject| subject == person) {
         return None;

@@ -6,26 +6,29 @@
 //! 4. Run the route's handler, with a timeout and a panic guard.
 //! 5. Write the access log, add trace IDs, record metrics, and turn an error into a problem response.
 //!
-//! Paths outside the route table are rejected, except for the console's files and redirects of unversioned paths, which
-//! skip steps 1 to 4.
+//! Paths outside the route table go to an axum router, which skips steps 1 to 4. It serves the console's files,
+//! redirects unversioned paths, and rejects the rest. The table itself is matched with `matchit`, as axum would do, but
+//! without decoding path parameters that no handler reads and boxing each request's future twice more.
 
-use std::convert::Infallible;
 use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use axum::body::Body;
+use axum::body::{Body, HttpBody as _};
 use axum::extract::State;
-use axum::routing::{MethodFilter, any, on, on_service};
+use axum::routing::{any, get};
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::{Access, Method, Port, ROUTES, Route, RouteId};
+use confman_views::permissions::Permissions;
+use confman_views::request_names::ReadableNames;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
+use http::header::{ALLOW, CONTENT_LENGTH};
 use http::request::Parts;
-use http::{HeaderMap, Request, Response};
+use http::{HeaderMap, HeaderValue, Request, Response};
 use tokio::time::timeout;
-use tower::service_fn;
 
 use super::extract::concurrency::RequestSlot;
 use super::extract::context::{Caller, RequestContext};
@@ -33,7 +36,6 @@ use super::extract::proof;
 use super::extract::reservation::BodyReservation;
 use super::middleware::observe::RequestObserver;
 use super::middleware::{access_log, login};
-use super::request_names::ReadableNames;
 use super::response::reply;
 use super::routes::{
     activity, adapter, admin, audit, azure, backups, comments, config, console, consul, deploys, drafts, effective,
@@ -41,10 +43,11 @@ use super::routes::{
     projection, promotion, publications, publish_requests, readers, reset_time, rollback, rollouts, schemas, search,
     spring, stamp_keys, unversioned, watch, whoami,
 };
+use super::served::until_answered;
 use super::{App, SharedApp};
 use crate::auth::notes;
-use crate::net::remote::RemoteAddress;
 use crate::net::serve::connections::Connection;
+use crate::net::serve::responder::{Client, Responder};
 use crate::shares::Quota;
 use crate::telemetry::trace::Trace;
 
@@ -53,15 +56,65 @@ const NO_ROUTE: &str = "none";
 /// The method label in metrics for requests whose method could be arbitrary text.
 const ANY_METHOD: &str = "any";
 
-pub(crate) fn build_router(app: SharedApp, port: Port) -> Router {
-    let mut router = Router::new();
-    for route in ROUTES.iter().filter(|route| route.port == port) {
-        // A plain service, because the future of an axum handler would add a kibibyte to every waiting request.
-        let app = SharedApp::clone(&app);
-        let service =
-            service_fn(move |request| serve_traced(SharedApp::clone(&app), route, request).map(Ok::<_, Infallible>));
-        router = router.route(route.pattern, on_service(method_filter(route.method), service));
+/// The routes of a port by path. Those that share a path differ in their method.
+type RouteTable = matchit::Router<Vec<&'static Route>>;
+/// Steps 1 and 2 for one request.
+type Admission = BoxFuture<'static, Result<(RequestContext, Body), Problem>>;
+
+struct PortRouter {
+    app: SharedApp,
+    table: RouteTable,
+    other_paths: Router,
+}
+
+impl Responder for PortRouter {
+    fn respond(&self, request: Request<Body>, client: Client) -> BoxFuture<'static, Response<Body>> {
+        let Ok(routes) = self.table.at(request.uri().path()).map(|found| found.value) else {
+            return self.other_paths.respond(request, client);
+        };
+        let is_head = request.method() == http::Method::HEAD;
+        let method = if is_head {
+            Method::Get.name()
+        } else {
+            request.method().as_str()
+        };
+        if let Some(route) = routes.iter().copied().find(|route| route.method.name() == method) {
+            return serve(SharedApp::clone(&self.app), route, request, client);
+        }
+
+        let mut response = reject_method(&self.app, &request);
+        if let Ok(allowed) = HeaderValue::try_from(allowed_methods(routes)) {
+            response.headers_mut().insert(ALLOW, allowed);
+        }
+        frame_body(&mut response, is_head);
+        std::future::ready(response).boxed()
     }
+}
+
+pub(crate) fn build_router(app: SharedApp, port: Port) -> Arc<dyn Responder> {
+    Arc::new(PortRouter {
+        table: build_table(port),
+        other_paths: route_other_paths(SharedApp::clone(&app), port),
+        app,
+    })
+}
+
+fn build_table(port: Port) -> RouteTable {
+    let routes = || ROUTES.iter().filter(move |route| route.port == port);
+    let mut table = RouteTable::new();
+    for route in routes() {
+        let at_path: Vec<&'static Route> = routes().filter(|other| other.pattern == route.pattern).collect();
+        if at_path.first().is_some_and(|first| first.id == route.id)
+            && let Err(error) = table.insert(route.pattern, at_path)
+        {
+            tracing::error!(%error, route = route.pattern, "a route is not served");
+        }
+    }
+    table
+}
+
+fn route_other_paths(app: SharedApp, port: Port) -> Router {
+    let mut router = Router::new();
     for pattern in console::PATTERNS.into_iter().filter(|_| port == Port::Public) {
         let handler = async move |State(app): State<SharedApp>, request: Request<Body>| {
             let observer = RequestObserver::begin(Method::Get.name(), pattern, request.headers());
@@ -69,7 +122,7 @@ pub(crate) fn build_router(app: SharedApp, port: Port) -> Router {
             observer.end(&app.metrics, Duration::ZERO, &mut response);
             response
         };
-        router = router.route(pattern, on(MethodFilter::GET, handler));
+        router = router.route(pattern, get(handler));
     }
     for pattern in unversioned::PATTERNS.into_iter().filter(|_| port == Port::Public) {
         let handler = async move |State(app): State<SharedApp>, request: Request<Body>| {
@@ -87,47 +140,60 @@ pub(crate) fn build_router(app: SharedApp, port: Port) -> Router {
         .with_state(app)
 }
 
-fn method_filter(method: Method) -> MethodFilter {
-    match method {
-        Method::Get => MethodFilter::GET,
-        Method::Put => MethodFilter::PUT,
-        Method::Patch => MethodFilter::PATCH,
-        Method::Delete => MethodFilter::DELETE,
-        Method::Post => MethodFilter::POST,
+/// The `Allow` header of a path with these `routes`.
+fn allowed_methods(routes: &[&Route]) -> String {
+    let names = routes.iter().map(|route| match route.method {
+        Method::Get => "GET,HEAD",
+        Method::Put | Method::Patch | Method::Delete | Method::Post => route.method.name(),
+    });
+    names.collect::<Vec<_>>().join(",")
+}
+
+/// Removes the body of a response to HEAD. hyper adds `Content-Length` only to a response that still has a body.
+fn frame_body(response: &mut Response<Body>, is_head: bool) {
+    let length = response.body().size_hint().exact();
+    if let Some(length) = length.filter(|length| is_head || *length == 0) {
+        response.headers_mut().insert(CONTENT_LENGTH, HeaderValue::from(length));
+    }
+    if is_head {
+        *response.body_mut() = Body::empty();
     }
 }
 
-fn serve_traced(app: SharedApp, route: &'static Route, request: Request<Body>) -> impl Future<Output = Response<Body>> {
-    let observer = RequestObserver::begin(route.method.name(), route.pattern, request.headers());
-    let trace = observer.trace().clone();
-    trace.scope(notes::scope(Box::pin(respond(app, route, observer, Box::new(request)))))
-}
-
-async fn respond(
+/// The future is most of the memory of a waiting long poll. So it is no `async fn`, which would keep room for its
+/// arguments twice, and the steps before and after the wait are boxed.
+fn serve(
     app: SharedApp,
     route: &'static Route,
-    observer: RequestObserver,
-    request: Box<Request<Body>>,
-) -> Response<Body> {
-    let uri = request.uri().clone();
-    let remote = request.extensions().get::<RemoteAddress>().copied();
-    // A long poll has its own time limit, in addition to the request timeout.
-    let time_limit = limits::REQUEST_TIMEOUT.duration() + poll::extra_timeout(route, &uri);
-    let mut waited = Duration::ZERO;
-    let handled = handle(&app, route, observer.trace(), request, &mut waited);
-    let work = AssertUnwindSafe(handled).catch_unwind();
-    let result = match timeout(time_limit, work).await {
-        Ok(Ok(result)) => result,
-        Ok(Err(_)) => {
-            tracing::error!(route = route.pattern, "a handler panicked");
-            Err(Problem::new(ProblemType::Internal, "the node failed; its log says why"))
-        }
-        Err(_) => Err(timeout_problem(route).limit(limits::REQUEST_TIMEOUT.format_value())),
+    request: Request<Body>,
+    client: Client,
+) -> BoxFuture<'static, Response<Body>> {
+    let observer = RequestObserver::begin(route.method.name(), route.pattern, request.headers());
+    let trace = observer.trace().clone();
+    let (uri, address) = (request.uri().clone(), client.address);
+    let is_head = request.method() == http::Method::HEAD;
+    let admission = admit(SharedApp::clone(&app), route, trace.clone(), request, client).boxed();
+
+    let respond = async move {
+        // A long poll has its own time limit, in addition to the request timeout.
+        let time_limit = limits::REQUEST_TIMEOUT.duration() + poll::extra_timeout(route, &uri);
+        let mut waited = Duration::ZERO;
+        let work = AssertUnwindSafe(handle(&app, admission, &mut waited)).catch_unwind();
+        let result = match timeout(time_limit, work).await {
+            Ok(Ok(result)) => result,
+            Ok(Err(_)) => {
+                tracing::error!(route = route.pattern, "a handler panicked");
+                Err(Problem::new(ProblemType::Internal, "the node failed; its log says why"))
+            }
+            Err(_) => Err(timeout_problem(route).limit(limits::REQUEST_TIMEOUT.format_value())),
+        };
+        access_log::record(route, uri.path(), address, &result);
+        let mut response = result.unwrap_or_else(|problem| problem_response(&app, problem, uri.path(), &observer));
+        observer.end(&app.metrics, waited, &mut response);
+        frame_body(&mut response, is_head);
+        response
     };
-    access_log::record(route, uri.path(), remote, &result);
-    let mut response = result.unwrap_or_else(|problem| problem_response(&app, problem, uri.path(), &observer));
-    observer.end(&app.metrics, waited, &mut response);
-    response
+    trace.scope(notes::scope(respond)).boxed()
 }
 
 fn timeout_problem(route: &Route) -> Problem {
@@ -147,8 +213,12 @@ async fn handle_unknown_route(State(app): State<SharedApp>, request: Request<Bod
 }
 
 async fn handle_wrong_method(State(app): State<SharedApp>, request: Request<Body>) -> Response<Body> {
+    reject_method(&app, &request)
+}
+
+fn reject_method(app: &App, request: &Request<Body>) -> Response<Body> {
     let detail = "the route does not take this method";
-    reject_unrouted(&app, ProblemType::MethodNotAllowed, detail, &request)
+    reject_unrouted(app, ProblemType::MethodNotAllowed, detail, request)
 }
 
 fn reject_unrouted(app: &App, kind: ProblemType, detail: &str, request: &Request<Body>) -> Response<Body> {
@@ -167,17 +237,9 @@ fn problem_response(app: &App, mut problem: Problem, path: &str, observer: &Requ
     reply::problem(&problem)
 }
 
-/// Admits, authenticates and dispatches `request`. Sets `waited` to the time spent in a long poll.
-///
-/// This future is most of the memory of a waiting long poll, so the steps before and after the wait are boxed.
-async fn handle(
-    app: &App,
-    route: &'static Route,
-    trace: &Trace,
-    request: Box<Request<Body>>,
-    waited: &mut Duration,
-) -> Result<Response<Body>, Problem> {
-    let (mut ctx, body) = Box::pin(admit(app, route, trace, request)).await?;
+/// Admits, authenticates and dispatches a request. Sets `waited` to the time spent in a long poll.
+async fn handle(app: &App, admission: Admission, waited: &mut Duration) -> Result<Response<Body>, Problem> {
+    let (mut ctx, body) = admission.await?;
     let result = handle_admitted(app, &mut ctx, body, waited).await;
     if !result.as_ref().is_ok_and(access_log::is_plain) {
         access_log::note_caller(&ctx.caller);
@@ -197,8 +259,8 @@ fn with_request_names(app: &App, caller: &Caller, mut problem: Problem) -> Probl
     if matches!(problem.status, 404 | 429 | 500..) {
         return problem;
     }
-    let reader = match caller {
-        Caller::Known(caller, _) => Some(caller.as_ref()),
+    let reader: Option<&dyn Permissions> = match caller {
+        Caller::Known(caller, _) => Some(&**caller),
         Caller::Operator => None,
         Caller::Anyone | Caller::Anonymous(_) => return problem,
     };
@@ -219,7 +281,7 @@ async fn handle_admitted(
     }
     if !waited.is_zero() {
         // The credential may have expired or been revoked during the long poll.
-        ctx.caller = Box::pin(authenticate(app, route, ctx.head())).await?;
+        ctx.caller = Box::pin(authenticate(app, route, ctx.head(), &ctx.client)).await?;
     }
     if route.access == Access::Known && route.method != Method::Get {
         let principal = ctx.authenticated()?.person.principal.clone();
@@ -229,21 +291,19 @@ async fn handle_admitted(
 }
 
 async fn admit(
-    app: &App,
+    app: SharedApp,
     route: &'static Route,
-    trace: &Trace,
-    request: Box<Request<Body>>,
+    trace: Trace,
+    request: Request<Body>,
+    client: Client,
 ) -> Result<(RequestContext, Body), Problem> {
     check_header_limits(request.headers())?;
     super::floor::check_route(app.reader.state(), route.id)?;
     let (head, body) = request.into_parts();
-    if route.access != Access::Open
-        && let Some(connection) = head.extensions.get::<Connection>()
-        && connection.is_over_limit()
-    {
-        return Err(connection_limit_problem(connection));
+    if route.access != Access::Open && client.connection.is_over_limit() {
+        return Err(connection_limit_problem(&client.connection));
     }
-    // Drop any body sent with a GET, so that it is not held in memory while the read waits.
+    // Drop any body sent with a GET, so that it is not kept in memory while the read waits.
     let body = if route.method == Method::Get {
         drop(body);
         Body::empty()
@@ -251,44 +311,45 @@ async fn admit(
         body
     };
     // Take the concurrency slot before authenticating, because authentication costs CPU time too.
-    let slot = acquire_slot(app, route, &head)?;
-    let caller = authenticate(app, route, &head).await?;
+    let slot = acquire_slot(&app, route, &client)?;
+    let caller = authenticate(&app, route, &head, &client).await?;
     proof::check_head(&caller, &head)?;
     Ok((
-        RequestContext::from_head(route, caller, trace.clone(), slot, head)?,
+        RequestContext::from_head(route, caller, client, trace, slot, head)?,
         body,
     ))
 }
 
 /// Takes a concurrency slot. Probes and metrics need none, so that they keep working under overload.
-fn acquire_slot(app: &App, route: &Route, head: &Parts) -> Result<Option<RequestSlot>, Problem> {
+fn acquire_slot(app: &App, route: &Route, client: &Client) -> Result<Option<RequestSlot>, Problem> {
     let limiter = match route.access {
         Access::Open => return Ok(None),
         Access::Known => &app.public_limiter,
         Access::Operator => &app.internal_limiter,
     };
-    let (address, connection) = (RemoteAddress::from_head(head), head.extensions.get::<Connection>());
-    let is_proxy = connection.is_some_and(|connection| connection.is_proxy(address));
+    let is_proxy = client.connection.is_proxy(client.address);
     let quota = if is_proxy { Quota::Unlimited } else { Quota::Fair };
-    RequestSlot::acquire_within(quota, limiter, address).map(Some)
+    RequestSlot::acquire_within(quota, limiter, client.address).map(Some)
 }
 
 /// Boxes each handler by itself. One future for all routes would have the size of the largest, and copying it is slow.
 #[expect(clippy::too_many_lines, reason = "one line for each route")]
 fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<'a, Result<Response<Body>, Problem>> {
     match ctx.route.id {
-        RouteId::ListRoot | RouteId::ReadConfig => config::read(app, ctx).boxed(),
+        RouteId::ListRoot | RouteId::ReadConfig => until_answered(move || config::read(app, ctx)).boxed(),
         RouteId::WriteConfig => config::write(app, ctx, body).boxed(),
         RouteId::DeleteConfig => config::delete::delete(app, ctx, body).boxed(),
         RouteId::DescribeConfig => config::meta::patch(app, ctx, body).boxed(),
-        RouteId::EffectiveRoot | RouteId::Effective => effective::read(app, ctx).boxed(),
+        RouteId::EffectiveRoot | RouteId::Effective => until_answered(move || effective::read(app, ctx)).boxed(),
 
-        RouteId::Spring | RouteId::SpringLabelled | RouteId::SpringFile => spring::read(app, ctx).boxed(),
-        RouteId::ConsulRoot | RouteId::ConsulKv => consul::read(app, ctx).boxed(),
+        RouteId::Spring | RouteId::SpringLabelled | RouteId::SpringFile => {
+            until_answered(move || spring::read(app, ctx)).boxed()
+        }
+        RouteId::ConsulRoot | RouteId::ConsulKv => until_answered(move || consul::read(app, ctx)).boxed(),
         RouteId::ConsulLeader | RouteId::ConsulPeers | RouteId::ConsulServices | RouteId::ConsulAgent => {
             async move { consul::read_status(app, ctx) }.boxed()
         }
-        RouteId::AzureList | RouteId::AzureKey => azure::read(app, ctx).boxed(),
+        RouteId::AzureList | RouteId::AzureKey => until_answered(move || azure::read(app, ctx)).boxed(),
 
         RouteId::ReadersRoot | RouteId::Readers => readers::list(app, ctx).boxed(),
         RouteId::RolloutRoot | RouteId::Rollout => rollouts::read(app, ctx).boxed(),
@@ -314,8 +375,8 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::ListComments => comments::list(app, ctx).boxed(),
         RouteId::ListRevisions => publish_requests::revisions::read(app, ctx).boxed(),
         RouteId::Merge => merge::merge(app, ctx, body).boxed(),
-        RouteId::PromotionSource => promotion::source::read(app, ctx, body).boxed(),
-        RouteId::PromotionPlan => promotion::plan::read(app, ctx, body).boxed(),
+        RouteId::PromotionSource => promotion::read_source(app, ctx, body).boxed(),
+        RouteId::PromotionPlan => promotion::read_plan(app, ctx, body).boxed(),
 
         RouteId::History => history::read(app, ctx).boxed(),
         RouteId::DraftsRoot | RouteId::ReadDraft => drafts::read(app, ctx).boxed(),
@@ -389,6 +450,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::NamespaceStanding => projection::namespace_status(app, ctx).boxed(),
         RouteId::CompareValues => super::routes::compare::compare(app, ctx, body).boxed(),
         RouteId::ManagedKeys => super::routes::compare::list_managed_keys(app, ctx).boxed(),
+        RouteId::RecordManualChange => super::routes::manual_changes::record(app, ctx, body).boxed(),
         RouteId::RecordManagedKeys => super::routes::compare::record_managed_keys(app, ctx, body).boxed(),
         RouteId::Projection => projection::read(app, ctx).boxed(),
         RouteId::Publications => publications::list(app, ctx).boxed(),
@@ -402,12 +464,12 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
     }
 }
 
-async fn authenticate(app: &App, route: &Route, head: &Parts) -> Result<Caller, Problem> {
+async fn authenticate(app: &App, route: &Route, head: &Parts, client: &Client) -> Result<Caller, Problem> {
     match route.access {
         Access::Open => Ok(Caller::Anyone),
         // The internal port's TLS handshake only accepts the operator's client certificate.
         Access::Operator => Ok(Caller::Operator),
-        Access::Known => login::log_in(&app.authenticator, route, head).await,
+        Access::Known => login::log_in(&app.authenticator, route, head, client).await,
     }
 }
 
@@ -431,4 +493,47 @@ fn check_header_limits(headers: &HeaderMap) -> Result<(), Problem> {
 fn connection_limit_problem(connection: &Connection) -> Problem {
     let detail = "the node is at its connection limit for your address; nothing was done";
     Problem::new(ProblemType::Overloaded, detail).limit(connection.connection_limit().format_value())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_route_is_found_by_its_path_and_method() {
+        for port in [Port::Public, Port::Internal, Port::Metrics] {
+            let table = build_table(port);
+            for route in ROUTES.iter().filter(|route| route.port == port) {
+                let path = route.pattern.replace(['{', '*', '}'], "");
+                let at_path = table.at(&path).expect("a known path").value.iter();
+                let found = at_path.filter(|found| found.method == route.method);
+                assert_eq!(found.map(|found| found.id).collect::<Vec<_>>(), [route.id], "{path}");
+            }
+        }
+    }
+
+    #[test]
+    fn route_table_hides_no_other_path() {
+        let table = build_table(Port::Public);
+        for pattern in console::PATTERNS.into_iter().chain(unversioned::PATTERNS) {
+            for rest in ["a", "a/b", "a/b/c"] {
+                assert!(table.at(&pattern.replace("{*path}", rest)).is_err(), "{pattern}");
+            }
+        }
+    }
+
+    #[test]
+    fn allowed_methods_include_head() {
+        let table = build_table(Port::Public);
+        let routes = table.at("/api/v1/config/shop/key").expect("a known path").value;
+        assert_eq!(allowed_methods(routes), "GET,HEAD,PUT,DELETE,PATCH");
+    }
+
+    #[test]
+    fn response_to_head_has_the_length_but_no_body() {
+        let mut response = Response::new(Body::from("value"));
+        frame_body(&mut response, true);
+        assert_eq!(response.headers()[CONTENT_LENGTH], "5");
+        assert!(response.body().is_end_stream());
+    }
 }

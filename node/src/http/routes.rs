@@ -1,5 +1,6 @@
 //! The HTTP handlers, one module per resource.
 
+mod actions;
 pub(super) mod activity;
 pub(super) mod adapter;
 pub mod admin;
@@ -12,22 +13,21 @@ pub(crate) mod compare;
 pub mod config;
 pub mod console;
 pub(super) mod consul;
-mod delivery;
 pub(super) mod deploys;
 pub mod drafts;
+mod dry_run;
 pub mod effective;
 pub(super) mod encryption_keys;
 pub(super) mod erasures;
-mod failures;
 pub mod health;
 pub mod history;
 pub mod identity;
 pub mod internal;
 pub mod keys;
+pub mod manual_changes;
 pub(super) mod merge;
 pub mod namespaces;
 pub(super) mod now;
-mod page_history;
 pub mod parse;
 pub(crate) mod poll;
 mod preview;

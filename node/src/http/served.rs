@@ -1,340 +1,331 @@
-//! Decides which view of a namespace a caller is served while a rollout withholds changes.
+//! The one entrance for reads of values, in every protocol. Canaries and secrets depend on each of its steps.
 //!
-//! People get the published values. An application gets the last good view, plus the running changes if a stage has
-//! selected it.
+//! A route authorizes the caller, names the namespaces in an [`Entrance`], and builds its response inside
+//! [`Entrance::serve`]. There it must return an [`Answer`], which it gets only by taking the steps in order:
 //!
-//! A rollout's attempt is one pass of a batch of changes through the stages, and the running changes are that batch.
-//! For example, while `rate-limit` goes from 100 to 1000, the selected pod reads 1000 (the view `canary`), the other
-//! pods read 100 (`held`), and a person reads 1000 (`live`). A switch is a moment at which a rollout changes what an
-//! application gets, although nothing is published.
-//!
-//! Activations of standby changes differ: an application that an attempt has given one to keeps it, even if that
-//! attempt ends. `kept_by` records those applications.
+//! | Step | Result |
+//! |---|---|
+//! | Find the caller's view | [`Entrance`] |
+//! | Wait, if the caller is a new pod | [`ValueRead`], which opens the view cache and decrypts |
+//! | Guard secrets | [`Guarded`] |
+//! | Record the read | [`Recorded`] |
+//! | Set the headers | [`Answer`] |
 
-use std::net::IpAddr;
-use std::sync::Arc;
+mod decryptor;
+mod first_read;
+mod first_values;
+mod secret_access;
+mod view;
+
+use std::borrow::Cow;
+use std::sync::{Arc, LazyLock};
 
 use axum::body::Body;
+use confman_api::problem::Problem;
 use confman_api::readers::Protocol;
-use confman_api::rollout::{HELD_CHANGES_HEADER, VIEW_HEADER};
 use confman_core::entry::Version;
-use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::namespace::inheritance_chain;
-use confman_core::principal::PrincipalKind;
-use confman_core::rollout::{Attempt, HeldValues, Rollout, WithheldChange};
-use confman_store::{ReadError, SnapshotView, StateReader};
-use http::{HeaderValue, Response};
+use confman_core::ids::NamespacePath;
+use futures::FutureExt as _;
+use http::Response;
 
+pub(super) use self::decryptor::Decryptor;
+pub(super) use self::view::{Application, Served, Wanted, wants_live};
 use super::App;
-use super::extract::context::{Caller, RequestContext};
-use super::response::view_cache::ViewIndex;
-use crate::auth::access::{Namespaces, iter_ancestry};
-use crate::auth::caller::AuthenticatedCaller;
-use crate::auth::credential::Credential;
-use crate::net::remote::RemoteAddress;
-use crate::readers::{Presence, TokenPod};
-use crate::validate::baseline::permanent_values_of;
+use super::extract::context::RequestContext;
+use super::response::reply;
+use super::response::view_cache::{RenderedView, ViewKey};
+use crate::raft::read::ReadPoint;
+use crate::readers::ReadScope;
 
-pub(super) fn wants_live(ctx: &RequestContext) -> bool {
-    ctx.headers().get(VIEW_HEADER).is_some_and(|view| view == "live")
-}
-
-/// A reader that rollouts apply to.
-#[derive(Clone)]
-pub(crate) struct Application {
-    caller: Arc<AuthenticatedCaller>,
-    /// Its `ServiceAccount` token, which may name its pod.
-    token: Option<Arc<str>>,
-    address: IpAddr,
-}
-
-impl Application {
-    /// Returns `None` for a person, for the plugin, and for a caller who asks for the live view. The Spring, Consul and
-    /// Azure protocols are for applications, whatever credential those use.
-    pub(crate) fn of_request(app: &App, ctx: &RequestContext) -> Option<Self> {
-        let (caller, credential) = match &ctx.caller {
-            Caller::Known(caller, credential) => (caller, Some(credential)),
-            Caller::Anonymous(caller) => (caller, None),
-            Caller::Anyone | Caller::Operator => return None,
-        };
-        let is_person = || {
-            let (login, cluster) = (&caller.login, app.reader.state().cluster());
-            credential.is_some_and(|it| it.login_token().is_some())
-                || cluster.is_some_and(|it| it.identity.check_person(&login.principal, &login.groups).is_ok())
-        };
-        if wants_live(ctx) || (ctx.route.protocol() == Protocol::Http && is_person()) {
-            return None;
-        }
-        let token = match credential {
-            Some(Credential::Bearer(token)) if caller.person.principal.kind == PrincipalKind::ServiceAccount => {
-                Some(Arc::clone(token))
-            }
-            Some(_) | None => None,
-        };
-        Some(Self {
-            caller: Arc::clone(caller),
-            token,
-            address: RemoteAddress::from_head(ctx.head()).to_canonical(),
-        })
-    }
-
-    pub(super) fn presence(&self, app: &App, namespace: &NamespacePath) -> Arc<Presence> {
-        let uid = self.token.as_deref().and_then(TokenPod::parse).map(|pod| pod.uid);
-        let principal = &self.caller.person.principal;
-        app.reader_log
-            .presences
-            .of(namespace, principal, uid.as_deref(), self.address)
-    }
-
-    fn is_selected(&self, attempt: &Attempt, namespace: &NamespacePath) -> bool {
-        let is_selected_pod = || {
-            let pod = self.token.as_deref().and_then(TokenPod::parse);
-            attempt.find_pod(pod.as_ref().map(|it| it.uid.as_str()), Some(self.address))
-        };
-        attempt.selects_namespace(namespace)
-            || self.caller.person.is_among(&attempt.readers)
-            || (!attempt.pods.is_empty() && is_selected_pod().is_some())
-    }
-}
-
-/// The view of one namespace that one caller gets. The default is the live one, without a rollout.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Served {
-    /// The namespace whose rollout applies to the caller.
-    owner: Option<NamespacePath>,
-    /// ID of the attempt whose changes the caller gets; 0 for none.
-    pub(crate) attempt: u64,
-    /// Log indexes of the activations that the caller gets, even if that attempt ends.
-    activations: Vec<u64>,
-    /// Log index at which a rollout last switched the caller's view; 0 if none has.
-    pub(crate) switched_at: u64,
-    /// If a rollout applies to the namespace: the name of the view, and how many changes some applications lack.
-    headers: Option<(&'static str, usize)>,
-    /// The namespace whose view is read without temporary changes, if any.
-    permanent_in: Option<NamespacePath>,
-    /// True if the caller is not selected, and the stage is waiting to select a pod that has yet to start.
-    has_open_place: bool,
-}
-
-impl Served {
-    /// The published values that `namespace` has or inherits, without temporary changes.
-    pub(crate) fn permanent(namespace: &NamespacePath) -> Self {
-        Self {
-            permanent_in: Some(namespace.clone()),
-            ..Self::default()
+/// Runs a route's `handler` until it responds. It returns `None` to start again, as after a new pod's wait, during
+/// which roles and values may have changed. A pod gets only one such wait.
+pub(super) async fn until_answered<F>(handler: impl Fn() -> F) -> Result<Response<Body>, Problem>
+where
+    F: Future<Output = Result<Option<Response<Body>>, Problem>>,
+{
+    loop {
+        if let Some(response) = handler().await? {
+            return Ok(response);
         }
     }
+}
 
-    pub(crate) fn find(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Self {
-        let namespaces = app.reader.state().namespaces();
-        if iter_ancestry(&namespaces, namespace).all(|it| it.rollout.is_none()) {
-            return Self::default();
-        }
-        Self::for_reader(&namespaces, Application::of_request(app, ctx).as_ref(), namespace)
-    }
+/// A namespace that a request reads, with the caller's view of it.
+pub(super) struct NamespaceView<'r> {
+    pub(super) namespace: Cow<'r, NamespacePath>,
+    pub(super) served: Served,
+}
 
-    /// The view of `application`, or without one that of a person.
-    ///
-    /// Of the rollouts of `namespace` and the ancestors that it inherits from, the nearest one that stages HTTP readers
-    /// applies.
-    pub(crate) fn for_reader(
-        namespaces: &Namespaces,
-        application: Option<&Application>,
-        namespace: &NamespacePath,
+enum Views<'r> {
+    /// Most reads have one view, and allocate no list.
+    One(NamespaceView<'r>),
+    Many(Vec<NamespaceView<'r>>),
+}
+
+/// A read by an authorized caller, with the views that they get.
+pub(super) struct Entrance<'r> {
+    app: &'r App,
+    ctx: &'r RequestContext,
+    point: ReadPoint,
+    scope: ReadScope,
+    views: Views<'r>,
+}
+
+impl<'r> Entrance<'r> {
+    pub(super) fn new(
+        app: &'r App,
+        ctx: &'r RequestContext,
+        point: ReadPoint,
+        scope: ReadScope,
+        namespace: &'r NamespacePath,
+        wanted: Wanted,
     ) -> Self {
-        let mut served = Self::default();
-        for owner in inheritance_chain(iter_ancestry(namespaces, namespace)) {
-            let Some(rollout) = &owner.rollout else { continue };
-            // A rollout that was removed counts too, so that the index that an application sees never falls.
-            if application.is_some() {
-                served.switched_at = served.switched_at.max(rollout.switched_at);
-            }
-            if rollout.enabled_at.is_none() || !rollout.scope.has_readers() {
-                continue;
-            }
-
-            let attempt = rollout.attempt.as_ref();
-            let is_for_everyone = attempt.is_some_and(|it| it.is_for_everyone);
-            let selected = attempt.filter(|attempt| application.is_some_and(|it| it.is_selected(attempt, namespace)));
-            if let Some(attempt) = selected {
-                (served.attempt, served.switched_at) = (attempt.id, served.switched_at.max(attempt.selected_at));
-            }
-            served.has_open_place = selected.is_none() && attempt.is_some_and(|attempt| attempt.awaits_pods);
-
-            let mut held = 0;
-            for change in &rollout.changes {
-                // A paused change has passed its stages, and every application keeps it while its bake waits.
-                let mut has_everyone = change.is_paused() || (is_for_everyone && change.is_running());
-                if change.is_activation() {
-                    let kept_by = change.kept_by.as_deref();
-                    has_everyone |= kept_by.is_some_and(|kept| kept.is_for_everyone);
-                    let is_kept = kept_by
-                        .zip(application)
-                        .is_some_and(|(kept, reader)| reader.is_selected(kept, namespace));
-                    if is_kept || change.is_paused() || (selected.is_some() && change.is_running()) {
-                        served.activations.push(change.index);
-                    }
-                }
-                held += usize::from(!has_everyone);
-            }
-
-            let name = match (application, selected) {
-                (Some(_), Some(_)) if !is_for_everyone => "canary",
-                (Some(_), _) if held > 0 => "held",
-                (Some(_) | None, _) => "live",
-            };
-            (served.owner, served.headers) = (application.map(|_| owner.path.clone()), Some((name, held)));
-            break;
-        }
-        served
-    }
-
-    /// The view of the `ConfigMap`s of `namespace` that its own rollout does not write. An ancestor's rollout still
-    /// applies to them.
-    pub(crate) fn for_projection(namespaces: &Namespaces, namespace: &NamespacePath) -> Self {
-        let mut ancestors = inheritance_chain(iter_ancestry(namespaces, namespace)).skip(1);
-        let found = ancestors.find_map(|owner| {
-            let rollout = owner.active_rollout().filter(|found| found.scope.has_readers())?;
-            let attempt = rollout.attempt.as_ref();
-            let is_kept = |change: &&WithheldChange| {
-                change
-                    .kept_by
-                    .as_ref()
-                    .is_some_and(|kept| kept.selects_namespace(namespace))
-            };
-            Some(Self {
-                activations: rollout
-                    .changes
-                    .iter()
-                    .filter(is_kept)
-                    .map(|change| change.index)
-                    .collect(),
-                owner: Some(owner.path.clone()),
-                attempt: attempt
-                    .filter(|it| it.selects_namespace(namespace))
-                    .map_or(0, |it| it.id),
-                ..Self::default()
-            })
+        let views = Views::One(NamespaceView {
+            namespace: Cow::Borrowed(namespace),
+            served: wanted.find(app, ctx, namespace),
         });
-        found.unwrap_or_default()
-    }
-
-    /// The namespace whose rollout may be about to select the caller.
-    pub(super) fn awaiting_rollout(&self) -> Option<&NamespacePath> {
-        self.owner.as_ref().filter(|_| self.has_open_place)
-    }
-
-    pub(crate) const fn is_staged(&self) -> bool {
-        self.owner.is_some()
-    }
-
-    /// Whether the publish at log `index` in `source` reaches the caller only when a rollout switches their view.
-    pub(crate) fn holds(&self, namespaces: &Namespaces, source: &NamespacePath, index: u64) -> bool {
-        let Some(owner) = self.owner.as_ref().and_then(|owner| namespaces.get(owner)) else {
-            return false;
-        };
-        let mut changes = owner.active_rollout().into_iter().flat_map(|it| &it.changes);
-        !source.is_below(&owner.path) || changes.any(|it| it.overlaps(source, index, index))
-    }
-
-    /// Counts the changes in `source` that the caller does not get.
-    pub(crate) fn count_held(&self, namespaces: &Namespaces, source: &NamespacePath) -> usize {
-        let owner = self.owner.as_ref().and_then(|owner| namespaces.get(owner));
-        let changes = owner
-            .iter()
-            .filter_map(|it| it.active_rollout())
-            .flat_map(|it| &it.changes);
-        let held = changes.filter(|it| it.namespace == *source && !(self.attempt > 0 && it.is_running()));
-        held.filter(|change| !self.activations.contains(&change.index)).count()
-    }
-
-    /// Raises `index` to the log index at which a rollout last switched the caller's view. The result therefore rises
-    /// with every change of what the caller is served.
-    pub(crate) fn adjust(&self, index: ViewIndex) -> ViewIndex {
-        ViewIndex {
-            revision: index.revision.max(self.switched_at),
-            changed: index.changed.max(self.switched_at),
+        Self {
+            app,
+            ctx,
+            point,
+            scope,
+            views,
         }
     }
 
-    /// Tells this view from the others of the same revision, in a cache key.
-    pub(crate) fn cache_key_part(&self) -> String {
-        if self.permanent_in.is_some() {
-            return "permanent".to_owned();
+    /// For a response that combines the current effective views of `namespaces`.
+    pub(super) fn combining(
+        app: &'r App,
+        ctx: &'r RequestContext,
+        point: ReadPoint,
+        namespaces: impl Iterator<Item = Cow<'r, NamespacePath>>,
+    ) -> Self {
+        let views = namespaces.map(|namespace| NamespaceView {
+            served: Served::find(app, ctx, &namespace),
+            namespace,
+        });
+        Self {
+            app,
+            ctx,
+            point,
+            scope: ReadScope::Effective,
+            views: Views::Many(views.collect()),
         }
-        let owner = self.owner.as_ref();
-        let staged = owner.map(|owner| format!("{owner} {} {}", self.attempt, self.switched_at));
-        let mut part = staged.unwrap_or_default();
-        part.extend(self.activations.iter().map(|index| format!(" {index}")));
-        part
     }
 
-    /// Returns the keys that the caller gets at an earlier version than the live one. If `view` is newer than `self`,
-    /// the caller gets running changes only from the attempt for which they were selected.
-    pub(crate) fn held_values(&self, view: &SnapshotView<'_>) -> Result<Option<HeldValues>, ReadError> {
-        if let Some(namespace) = &self.permanent_in {
-            return permanent_values_of(view, namespace).map(Some);
-        }
-        let rollout = self.owner.as_ref().map(|owner| view.stored_rollout(owner));
-        let rollout = rollout.transpose()?.flatten().filter(|it| !it.changes.is_empty());
-        Ok(rollout.map(|rollout| rollout.held_values(|change| self.includes(&rollout, change))))
-    }
-
-    fn includes(&self, rollout: &Rollout, change: &WithheldChange) -> bool {
-        let is_selected = rollout
-            .attempt
-            .as_ref()
-            .is_some_and(|attempt| attempt.id == self.attempt);
-        (is_selected && change.is_running()) || self.activations.contains(&change.index)
-    }
-
-    /// Returns the version of a key that the caller's rollout serves, from the cache if possible.
-    pub(crate) fn staged_version(
-        &self,
-        state: &StateReader,
-        namespace: &NamespacePath,
-        key: &ConfigKey,
-    ) -> Result<Option<Arc<Version>>, ReadError> {
-        state.read(|view| {
-            let owner = self.owner.as_ref().and_then(|owner| view.namespaces().get(owner));
-            let rollout = owner.and_then(|owner| owner.rollout.as_deref());
-            let held = rollout
-                .and_then(|rollout| rollout.held_version(namespace, key, |change| self.includes(rollout, change)));
-            let found = match held {
-                Some(0) => return Ok(None),
-                Some(number) => state.get_cached_version(namespace, key, number)?,
-                None => state.get_live_version(namespace, key)?,
-            };
-            // The stored rows can be newer than the rollout in memory, and so have a version that should be withheld.
-            // When in doubt, read both the rollout and the version from the snapshot.
-            let applied = view.applied_position().map_or(0, |position| position.index);
-            match found {
-                Some(version) if version.position.index <= applied && !version.is_erased() => Ok(Some(version)),
-                Some(_) | None => self.read(view, || Ok(view.get_live_version(namespace, key)?.map(Arc::new))),
+    /// Responds with the result of `answer`. Returns `None` if the handler must start again; see [`until_answered`].
+    pub(super) async fn serve<F>(
+        &'r self,
+        answer: impl FnOnce(ValueRead<'r>) -> F,
+    ) -> Result<Option<Response<Body>>, Problem>
+    where
+        F: Future<Output = Result<Answer, Problem>>,
+    {
+        for view in self.views() {
+            if first_read::wait(self.app, self.ctx, &view.namespace, &view.served).await? {
+                return Ok(None);
             }
-        })
+        }
+        Ok(answer(ValueRead(self)).await?.0)
     }
 
-    /// Runs `read` while `view` shows what the caller is served.
-    pub(crate) fn read<T>(
-        &self,
-        view: &SnapshotView<'_>,
-        read: impl FnOnce() -> Result<T, ReadError>,
-    ) -> Result<T, ReadError> {
-        view.with_held_values(self.held_values(view)?, read)
-    }
-
-    pub(crate) fn set_headers(&self, response: &mut Response<Body>) {
-        if let Some((name, held)) = self.headers {
-            let headers = response.headers_mut();
-            headers.insert(VIEW_HEADER, HeaderValue::from_static(name));
-            headers.insert(HELD_CHANGES_HEADER, held.into());
+    fn views(&self) -> &[NamespaceView<'r>] {
+        match &self.views {
+            Views::One(view) => std::slice::from_ref(view),
+            Views::Many(views) => views,
         }
     }
 
-    /// Picks the view that withholds the most, to describe a response that combines several views.
-    pub(crate) fn most_held<'s>(views: impl IntoIterator<Item = &'s Self>) -> Option<&'s Self> {
-        let rank = |it: &&Self| (it.is_staged(), it.headers.map(|(name, held)| (name == "held", held)));
-        views.into_iter().max_by_key(rank)
+    fn served(&self) -> &Served {
+        static LIVE: LazyLock<Served> = LazyLock::new(Served::default);
+        match &self.views {
+            Views::One(view) => &view.served,
+            Views::Many(views) => Served::withholding_most(views.iter().map(|view| &view.served)).unwrap_or(&*LIVE),
+        }
+    }
+}
+
+/// A read that need not wait any longer, and may load its values.
+#[derive(Clone, Copy)]
+pub(super) struct ValueRead<'r>(&'r Entrance<'r>);
+
+impl<'r> ValueRead<'r> {
+    pub(super) const fn point(self) -> ReadPoint {
+        self.0.point
+    }
+
+    /// The caller's view; of several, the one that withholds the most.
+    pub(super) fn served(self) -> &'r Served {
+        self.0.served()
+    }
+
+    pub(super) fn views(self) -> &'r [NamespaceView<'r>] {
+        self.0.views()
+    }
+
+    /// Returns the view cached under `key`, or awaits `render`.
+    pub(super) async fn cached_view(
+        self,
+        key: &ViewKey,
+        render: impl Future<Output = Result<RenderedView, Problem>>,
+    ) -> Result<RenderedView, Problem> {
+        let cached = match self.0.app.views.get(key) {
+            Some(cached) => cached,
+            // A publish wakes all watchers at once, so release the concurrency slot during the shared render.
+            None => Box::pin(self.0.ctx.without_slot(self.0.app.views.get_or_render(key, render))).await?,
+        };
+        cached.as_ref().clone()
+    }
+
+    pub(super) fn decryptor(self) -> Decryptor {
+        Decryptor::new(self.0.app.validator.secrets().clone())
+    }
+
+    /// Whether the caller gets the secrets in the view of `namespace`.
+    pub(super) fn gets_secrets(self, namespace: &NamespacePath) -> bool {
+        secret_access::is_allowed(self.0.app, self.0.ctx, namespace)
+    }
+
+    /// Fails unless the caller gets the secrets of all `namespaces`: those whose view gives the response a secret.
+    pub(super) fn guard_secrets<'n>(
+        self,
+        namespaces: impl IntoIterator<Item = &'n NamespacePath>,
+    ) -> Result<Guarded<'r>, Problem> {
+        match namespaces.into_iter().find(|namespace| !self.gets_secrets(namespace)) {
+            Some(namespace) => Err(secret_access::refuse(namespace)),
+            None => Ok(Guarded(self.0)),
+        }
+    }
+
+    /// Like [`Self::cached_view`], for a response in which each secret needs a check of its own. `key` must cover
+    /// [`Self::gets_secrets`] of every namespace that is read, and `render` must stop at a secret that those deny.
+    pub(super) async fn cached_guarded_view(
+        self,
+        key: &ViewKey,
+        render: impl Future<Output = Result<Rendering, Problem>>,
+    ) -> Result<(Guarded<'r>, RenderedView), Problem> {
+        let rendered = self.cached_view(key, render.map(refuse_forbidden_secret)).await?;
+        Ok((Guarded(self.0), rendered))
+    }
+}
+
+/// The result of rendering for [`ValueRead::cached_guarded_view`].
+pub(super) enum Rendering {
+    Done(RenderedView),
+    /// The response would have a secret of this namespace, which the caller does not get.
+    ForbiddenSecret(NamespacePath),
+}
+
+fn refuse_forbidden_secret(rendering: Result<Rendering, Problem>) -> Result<RenderedView, Problem> {
+    match rendering? {
+        Rendering::Done(rendered) => Ok(rendered),
+        Rendering::ForbiddenSecret(namespace) => Err(secret_access::refuse(&namespace)),
+    }
+}
+
+/// What a read tells rollouts, which need to know the pods that have fetched a change.
+#[derive(Clone, Copy)]
+pub(super) enum Fetched {
+    /// The caller has the values of their view up to this log index.
+    UpTo(u64),
+    /// The caller is a reader, but this response gives them no values.
+    NoValues,
+    /// The read does not make the caller a reader, as with a preview or an earlier version.
+    NotAsReader,
+}
+
+/// A read whose caller may have every secret in the response.
+#[derive(Clone, Copy)]
+pub(super) struct Guarded<'r>(&'r Entrance<'r>);
+
+impl<'r> Guarded<'r> {
+    /// Returns `version` with its value decrypted, or unchanged if the value is not encrypted.
+    pub(super) fn decrypt(self, mut version: Arc<Version>) -> Result<Arc<Version>, Problem> {
+        if let Some(value) = decryptor::plaintext(self.0.app.validator.secrets(), &version)? {
+            Arc::make_mut(&mut version).value = Some(value);
+        }
+        Ok(version)
+    }
+
+    /// Records the read in each of its namespaces.
+    pub(super) fn record(self, fetched: Fetched) -> Recorded<'r> {
+        for view in self.0.views() {
+            self.record_view(&view.namespace, &view.served, fetched);
+        }
+        Recorded(self.0)
+    }
+
+    /// Records the read in `namespace` instead of those that answered it.
+    pub(super) fn record_in(self, namespace: &NamespacePath, fetched: Fetched) -> Recorded<'r> {
+        self.record_view(namespace, self.0.served(), fetched);
+        Recorded(self.0)
+    }
+
+    fn record_view(self, namespace: &NamespacePath, served: &Served, fetched: Fetched) {
+        let (app, ctx) = (self.0.app, self.0.ctx);
+        let (attempt, index) = match fetched {
+            Fetched::UpTo(index) => (served.attempt, index),
+            Fetched::NoValues => (0, 0),
+            Fetched::NotAsReader => return,
+        };
+        // Clients of the other protocols also try namespaces that do not exist.
+        if ctx.route.protocol() == Protocol::Http || app.reader.state().namespace(namespace).is_some() {
+            record(app, ctx, namespace, self.0.scope, attempt, index);
+        }
+    }
+}
+
+/// A read that lacks only its headers.
+pub(super) struct Recorded<'r>(&'r Entrance<'r>);
+
+impl Recorded<'_> {
+    /// Adds the headers that name the caller's view, and those of freshness unless `response` has them.
+    pub(super) fn answer(self, mut response: Response<Body>) -> Answer {
+        self.0.served().set_headers(&mut response);
+        if !reply::has_freshness_headers(&response) {
+            reply::set_freshness_headers(&mut response, self.0.point);
+        }
+        Answer(Some(response))
+    }
+}
+
+/// A response that has passed every step.
+pub(super) struct Answer(Option<Response<Body>>);
+
+impl Answer {
+    /// Gives no response, and has the handler start again.
+    pub(super) const fn start_again() -> Self {
+        Self(None)
+    }
+
+    /// Lets a protocol add headers that it derives from the common ones.
+    pub(super) fn amend(mut self, amend: impl FnOnce(&mut Response<Body>)) -> Self {
+        if let Some(response) = &mut self.0 {
+            amend(response);
+        }
+        self
+    }
+}
+
+/// Records that a long poll found no change in the view `served` up to log index `index`. Its 304 has no values, and
+/// so needs no [`Entrance`].
+pub(super) fn record_unchanged(
+    app: &App,
+    ctx: &RequestContext,
+    namespace: &NamespacePath,
+    scope: ReadScope,
+    served: &Served,
+    index: u64,
+) {
+    record(app, ctx, namespace, scope, served.attempt, index);
+}
+
+/// A masked read comes from a person who is browsing, and is not recorded.
+fn record(app: &App, ctx: &RequestContext, namespace: &NamespacePath, scope: ReadScope, attempt: u64, index: u64) {
+    if ctx.parameter("secrets").is_none()
+        && let Some(entry) = app.reader_entry(ctx, namespace, scope)
+    {
+        entry.update(index, crate::time::now());
+        entry.record_attempt(attempt);
     }
 }

@@ -3,6 +3,7 @@
 pub(crate) mod connections;
 mod direct_response;
 mod http_connection;
+pub(crate) mod responder;
 mod response_body;
 pub(crate) mod takeover;
 mod write_timeout;
@@ -12,7 +13,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
 use confman_api::access_log::{self, Entry, Event};
 use confman_api::limits;
 use futures::{FutureExt as _, TryFutureExt as _};
@@ -25,8 +25,8 @@ use tokio_util::task::TaskTracker;
 
 use self::connections::{Connection, ConnectionLimits, ConnectionPool, Disconnector, OverflowConnections, Peer};
 use self::http_connection::{ClientInfo, IDLE_TIMEOUT, Protocols, STALL_TIMEOUT, serve_http};
+use self::responder::Responder;
 use super::proxies::{TrustedProxies, is_sidecar};
-use super::remote::{PeerCertificates, RemoteAddress};
 use super::tls::{Reloadable, handshake_failure_reason};
 use crate::auth::certificates::CertificateChain;
 use crate::telemetry::metrics::Metrics;
@@ -71,7 +71,7 @@ pub(crate) struct Listener {
     pub socket: TcpListener,
     /// `None` for plain HTTP.
     pub tls: Option<Reloadable<ServerConfig>>,
-    pub router: Router,
+    pub router: Arc<dyn Responder>,
     /// Counts rejected TLS handshakes.
     pub metrics: Metrics,
     pub limits: ConnectionLimits,
@@ -141,9 +141,9 @@ pub(crate) async fn serve_in_pool(
             acceptor: tls.load_full().into(),
             metrics: metrics.clone(),
         });
-        let (router, protocols, stop) = (router.clone(), Arc::clone(&protocols), stop.clone());
+        let (router, protocols, stop) = (Arc::clone(&router), Arc::clone(&protocols), stop.clone());
         let client = ClientInfo {
-            remote: RemoteAddress(address),
+            remote: address,
             proxies: proxies.clone(),
             connection,
             is_tls: tls.is_some(),
@@ -179,10 +179,9 @@ async fn evict_on_disconnect(disconnect: &CancellationToken, evicted: &Cancellat
 }
 
 /// Returns the certificate chain that the client presented, leaf first.
-fn peer_certificates(connection: &rustls::ServerConnection) -> Option<PeerCertificates> {
+fn peer_certificates(connection: &rustls::ServerConnection) -> Option<CertificateChain> {
     let certificates = connection.peer_certificates()?.iter().cloned();
-    let chain: CertificateChain = certificates.map(CertificateDer::into_owned).collect();
-    Some(PeerCertificates(chain))
+    Some(certificates.map(CertificateDer::into_owned).collect())
 }
 
 struct TlsHandshake {
@@ -195,7 +194,7 @@ async fn serve_tls(
     stream: TcpStream,
     handshake: TlsHandshake,
     protocols: Arc<Protocols>,
-    router: Router,
+    router: Arc<dyn Responder>,
     mut client: ClientInfo,
     stop: CancellationToken,
 ) {
@@ -214,7 +213,7 @@ async fn serve_tls(
             let reason = handshake_failure_reason(&error);
             metrics.record_tls_rejection(port, reason);
             let entry = Entry {
-                address: Some(client.remote.0),
+                address: Some(client.remote),
                 request: Some(format!("TLS handshake on the {port} port")),
                 reason: Some(reason.to_owned()),
                 detail: Some(error.to_string()),
@@ -222,7 +221,7 @@ async fn serve_tls(
             };
             access_log::record(Event::Unauthenticated, entry);
         }
-        Err(_) => tracing::debug!(remote = %client.remote.0, "TLS handshake timed out"),
+        Err(_) => tracing::debug!(remote = %client.remote, "TLS handshake timed out"),
     }
 }
 

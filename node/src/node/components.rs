@@ -167,6 +167,7 @@ impl Components {
             operator_contact: OperatorContact::default(),
             preloaded_marks: Arc::default(),
             serves_https: options.https.is_some(),
+            has_webhook_secrets: options.webhooks.secrets_folder.is_some(),
         });
 
         Ok(Self {

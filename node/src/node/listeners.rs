@@ -12,6 +12,7 @@ use super::{NodeOptions, StartError, TaskGroup};
 use crate::http::router::build_router;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::{ConnectionLimits, ConnectionPool, Disconnector};
+use crate::net::serve::responder::Responder;
 use crate::net::serve::{self, FlowControlWindows, Listener};
 use crate::net::tls::{NodeCertificate, PublicCertificate};
 use crate::raft::peer_auth::PeerAuthInterceptor;
@@ -31,7 +32,7 @@ impl Components {
         tls: Option<NodeCertificate>,
         local_node: LocalPeer,
     ) -> Result<(), StartError> {
-        let listener = |name, socket, tls, router| Listener {
+        let listener = |name, socket, tls, router: Arc<dyn Responder>| Listener {
             name,
             socket,
             tls,
@@ -44,7 +45,7 @@ impl Components {
         };
 
         let peer_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_server));
-        let peer = listener("peer", sockets.peer, peer_tls, self.peer_router(local_node));
+        let peer = listener("peer", sockets.peer, peer_tls, Arc::new(self.peer_router(local_node)));
         let metrics = build_router(Arc::clone(&self.app), Port::Metrics);
         spawn_listener(&self.background_tasks, peer);
         spawn_listener(
@@ -89,7 +90,7 @@ impl Components {
                 name,
                 socket,
                 tls: certificate.as_ref().map(|it| Arc::clone(&it.server)),
-                router: router.clone(),
+                router: Arc::clone(&router),
                 metrics: self.app.metrics.clone(),
                 limits: options.connection_limits,
                 proxies: options.trusted_proxies.clone(),

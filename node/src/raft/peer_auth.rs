@@ -17,7 +17,7 @@ use super::channel::without_brackets;
 use super::freshness::Freshness;
 use super::peer_ips::PeerIps;
 use super::wire::sender_id;
-use crate::net::remote::{PeerCertificates, RemoteAddress};
+use crate::net::serve::responder::Client;
 use crate::net::tls::is_for_host;
 use crate::telemetry::metrics::Metrics;
 
@@ -53,17 +53,10 @@ impl PeerAuthInterceptor {
 
     /// Returns the reason to reject a call that claims to come from node `from` and presents the certificate `leaf`, or
     /// `None` to accept it.
-    fn rejection_reason(
-        &self,
-        from: NodeId,
-        leaf: &CertificateDer<'_>,
-        remote: Option<&RemoteAddress>,
-    ) -> Option<String> {
+    fn rejection_reason(&self, from: NodeId, leaf: &CertificateDer<'_>, client: &Client) -> Option<String> {
         match self.host_of(from) {
             Some(host) if is_for_host(leaf, &host) => {
-                if let Some(RemoteAddress(ip)) = remote {
-                    self.peer_ips.record(&host, ip.to_canonical());
-                }
+                self.peer_ips.record(&host, client.address.to_canonical());
                 None
             }
             Some(host) => Some(format!(
@@ -108,12 +101,12 @@ impl Interceptor for PeerAuthInterceptor {
     /// Must run after `CheckHeaders`, which validates the sender header.
     fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {
         // A call has no certificate only if TLS is off, which is allowed only for a single node on loopback.
-        let certificates = request.extensions().get::<PeerCertificates>();
-        let Some(leaf) = certificates.and_then(|PeerCertificates(chain)| chain.first()) else {
+        let client = request.extensions().get::<Client>();
+        let certified = client.and_then(|client| Some((client, client.certificates.as_ref()?.first()?)));
+        let Some((client, leaf)) = certified else {
             return Ok(request);
         };
-        let remote = request.extensions().get::<RemoteAddress>();
-        let rejection = sender_id(request.metadata()).and_then(|from| self.rejection_reason(from, leaf, remote));
+        let rejection = sender_id(request.metadata()).and_then(|from| self.rejection_reason(from, leaf, client));
         let Some(rejection) = rejection else {
             return Ok(request);
         };

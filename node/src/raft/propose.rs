@@ -21,6 +21,7 @@ use confman_api::supervisor::Supervisor;
 use confman_core::idempotency::Idempotency;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::proposal::{Command, Proposal, PublishWaiting};
+use confman_core::text::SmolStr;
 use confman_replication::leader::{Leader, wait_for_metrics_change};
 pub use confman_replication::write::ProposeError;
 use confman_replication::write::{RetryAction, RetryPolicy, WriteAttempt, WriteResult};
@@ -53,7 +54,7 @@ use crate::validate::Validator;
 pub struct WriteOrigin {
     /// The caller's credential. The leader authenticates it again if the write is forwarded.
     pub credential: Credential,
-    pub trace_id: Option<String>,
+    pub trace_id: Option<SmolStr>,
     pub idempotency: Option<Idempotency>,
 }
 
@@ -257,7 +258,7 @@ impl Proposer {
     }
 }
 
-/// Returns the command with which the leader takes the next step of the held request `id`.
+/// Returns the command with which the leader takes the next step of the delayed request `id`.
 pub(crate) fn publish_command(id: &RequestId) -> Command {
     Command::PublishWaiting(PublishWaiting {
         request_id: id.clone(),

@@ -1,7 +1,7 @@
 //! Tells a pod that has just started from one that this node knows, whatever token or protocol it reads with.
 //!
-//! `http/first_read.rs` uses this to delay a new pod's first read while a rollout is about to select a pod. Otherwise
-//! an application that reads only at startup could never be the canary. A known pod does not wait.
+//! `http/served/first_read.rs` uses this to delay a new pod's first read while a rollout is about to select a pod.
+//! Otherwise an application that reads only at startup could never be the canary. A known pod does not wait.
 
 use std::hash::BuildHasher as _;
 use std::net::IpAddr;

@@ -39,7 +39,7 @@ use crate::validate::Validator;
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// One check publishes all that is due, such as everything that a freeze has held back.
 const CHECK_LIMIT: Duration = Duration::from_hours(1);
-/// Delay before rechecking a request that failed to publish or is not held for scheduled publishing.
+/// Delay before rechecking a request that failed to publish or does not wait for a hold.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// How often the approvals of a request that waits for a reviewer to publish it are counted again, even if no settings
 /// have changed. A change of values may have brought the request under a descendant's rule.
@@ -163,15 +163,15 @@ impl Schedule {
             let lineage = lineage(view.namespaces(), &waiting.namespace);
             // This first test uses only cached fields, so that a request that must clearly wait is not loaded.
             let freezing = if waiting.waits_for_freeze { &*lineage } else { &[] };
-            let is_held = Hold::find(waiting.publish_at, freezing, time).is_some();
-            if waiting.retry_at > Some(instant) || is_held {
+            let is_delayed = Hold::find(waiting.publish_at, freezing, time).is_some();
+            if waiting.retry_at > Some(instant) || is_delayed {
                 continue;
             }
-            // `is_held` marks a request that waits only for its time or the end of a freeze. One that needs approvals
-            // by members of a forge's teams is published by the pull request check instead, which reads those teams
-            // anew.
+            // `is_delayed` marks a request that waits only for its time or the end of a freeze. One that needs
+            // approvals by members of a forge's teams is published by the pull request check instead, which reads those
+            // teams anew.
             if let Some(request) = view.request(id)?
-                && request.is_held
+                && request.is_delayed
                 && !view
                     .cluster()?
                     .is_some_and(|it| rests_on_teams(&request, &lineage, &it.identity))
@@ -324,7 +324,7 @@ async fn publish_in_order(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<
         }
         let command = publish_command(&id);
         let reason = match proposer.propose_as_leader(command).await.map(|result| result.verdict) {
-            // Still held by a freeze that only the leader's validation detects.
+            // Still delayed by a freeze that only the leader's validation detects.
             Ok(Ok(Outcome::Request(request))) if !request.state.is_final() => {
                 failed.push(id);
                 continue;

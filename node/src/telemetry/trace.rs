@@ -3,8 +3,10 @@
 //! Code running inside [`Trace::scope`] gets the context from [`Trace::current`], to tag log lines and create child
 //! spans.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use bytes::Bytes;
 use confman_api::limits;
 use http::{HeaderMap, HeaderName, HeaderValue};
 
@@ -13,6 +15,8 @@ use super::spans::{Span, TraceIds};
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 const CORRELATION_ID: HeaderName = HeaderName::from_static("x-correlation-id");
 const TRACEPARENT_BYTES: usize = 55;
+/// Where the trace ID is in a `traceparent`.
+const TRACE_ID_RANGE: Range<usize> = 3..35;
 
 tokio::task_local! {
     static CURRENT: Trace;
@@ -74,7 +78,7 @@ impl Trace {
 
     /// The trace ID, as 32 hex digits.
     pub fn id(&self) -> &str {
-        std::str::from_utf8(&self.traceparent[3..35]).unwrap_or_default()
+        std::str::from_utf8(&self.traceparent[TRACE_ID_RANGE]).unwrap_or_default()
     }
 
     /// The caller's `X-Correlation-Id`, or the trace ID if the caller sent none.
@@ -88,10 +92,17 @@ impl Trace {
     }
 
     pub(crate) fn add_response_headers(&self, headers: &mut HeaderMap) {
-        if let Ok(value) = HeaderValue::from_str(self.correlation_id()) {
+        // The two headers share one allocation.
+        let traceparent = Bytes::from_owner(self.traceparent);
+        let correlation_id = match &self.correlation_id {
+            // A copy, because HTTP/2's header table would otherwise keep the request's read buffer alive.
+            Some(given) => HeaderValue::from_bytes(given.as_bytes()),
+            None => HeaderValue::from_maybe_shared(traceparent.slice(TRACE_ID_RANGE)),
+        };
+        if let Ok(value) = correlation_id {
             headers.insert(CORRELATION_ID, value);
         }
-        if let Ok(value) = HeaderValue::from_bytes(&self.traceparent) {
+        if let Ok(value) = HeaderValue::from_maybe_shared(traceparent) {
             headers.insert(TRACEPARENT, value);
         }
     }
@@ -226,5 +237,8 @@ mod tests {
         assert_ne!(first.id(), second.id());
         assert_eq!(first.correlation_id(), first.id(), "a caller without an id gets one");
         assert_eq!(first.id().len(), 32);
+        let mut response_headers = HeaderMap::new();
+        first.add_response_headers(&mut response_headers);
+        assert_eq!(response_headers[CORRELATION_ID], first.id());
     }
 }

@@ -1,7 +1,7 @@
 //! Loads schemas for handlers, from the caches if possible. Async workers leave compiling to a blocking thread.
 //!
-//! It also loads *marks*: which keys the schemas declare secret. A descendant's schema marks the keys that it inherits
-//! too, so loading them can compile many schemas. If that fails, every key counts as secret.
+//! It also loads which keys the schemas mark as secret. A descendant's schema marks the keys that it inherits too, so
+//! loading them can compile many schemas. If that fails, every key counts as secret.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

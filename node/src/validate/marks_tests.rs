@@ -11,6 +11,7 @@ use confman_core::snapshot::{Snapshot, iter_ancestry};
 use confman_core::state::StateView as _;
 use confman_schema::{CompiledSchema, SchemaSet};
 use confman_store::Store;
+use confman_store_testing::{catch_up, temp_store};
 use confman_testing::builders::{UNREVIEWED, caller, http_review_command, key, path, put_namespace_command, settings};
 use confman_testing::world::World;
 use confman_validate::own_schema_text;
@@ -19,7 +20,6 @@ use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::tasks::test_store::{catch_up, temp_store};
 
 const PATHS: [&str; 7] = ["/a", "/a-b", "/a/b", "/a/b/c", "/a/c", "/d", "/d/e/f"];
 const NAMES: [&str; 12] = [
@@ -94,6 +94,8 @@ async fn apply(world: &mut World, store: &mut Store, (at, change): &Step) {
             actor: root,
             path: path(at),
             expected_revision: None,
+            is_recursive: false,
+            subtree_digest: None,
         }),
     };
     propose(world, store, command).await;

@@ -1,8 +1,7 @@
 //! Encrypts the secrets in stored rows with the current key, and keeps their digests.
 //!
-//! The leader calls this for the rows of a re-encryption (`tasks/sweep.rs`). A row is a stored record that can hold
-//! values, such as a version, a draft or a request. An *envelope* is the newly encrypted form of one value. Nothing is
-//! stored here: the envelopes go into the `SweepRows` command of the sweep's next step.
+//! The leader calls this for the rows of a re-encryption (`tasks/sweep.rs`). Nothing is stored here: the envelopes go
+//! into the `SweepRows` command of the sweep's next step.
 
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::sweep::Row;

@@ -38,7 +38,7 @@ impl Validator {
                 self.namespace_of_request(&review.request_id)
             }
             Command::ActivateStandby(activate) => self.namespace_of_request(&activate.request_id),
-            Command::PublishWaiting(held) => self.namespace_of_request(&held.request_id),
+            Command::PublishWaiting(publish) => self.namespace_of_request(&publish.request_id),
             Command::VerifyPullRequests(verify) => self.namespace_of_request(&verify.request_id),
             Command::UndoRollout(undo) => self.namespace_of_request(&undo.request_id),
             _ => None,

@@ -14,5 +14,6 @@ mod routes;
 mod secret_marker;
 pub(crate) mod secret_sweep;
 mod secrets;
+mod temporary_roles;
 mod tokens;
 mod trust;

@@ -4,6 +4,7 @@ mod bad_input;
 mod connections;
 mod dev_from;
 pub(crate) mod dev_mode;
+mod error_texts;
 mod hostile;
 mod listing_formats;
 mod memory_budget;

@@ -6,6 +6,7 @@ mod backlog;
 mod change_sets;
 mod comments;
 mod inbox;
+mod missing_approvers;
 mod other_teams;
 mod previews;
 pub(crate) mod pull_requests;

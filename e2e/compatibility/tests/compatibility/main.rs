@@ -10,7 +10,7 @@ mod schemas;
 use confman_api::cluster_version::MIN_SERVING_VERSION;
 use confman_e2e::harness::release::Release;
 
-const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+const REPOSITORY: &str = "../..";
 
 /// The releases whose programs must keep working: those that support the lowest cluster version that this build serves.
 fn supported_releases() -> anyhow::Result<Vec<Release>> {

@@ -33,6 +33,8 @@ const DETECTED: [&str; 2] = [
 ];
 /// The digest that chose between the two forms of a namespace's rollout settings, of which only the fields remain.
 const REMOVED_DIGEST: &str = "/NamespaceSettings/properties/safeguardsDigest was ";
+/// A pattern that has become more permissive: the URL may have a path prefix.
+const WIDENED_PATTERN: &str = "/consoleUrl/pattern was ";
 const UPPER_BOUNDS: [&str; 4] = ["maximum", "maxLength", "maxItems", "maxProperties"];
 const LOWER_BOUNDS: [&str; 4] = ["minimum", "minLength", "minItems", "minProperties"];
 
@@ -170,6 +172,7 @@ fn assert_compatible(baselines: &[Release], path: &str, pointer: &str) -> anyhow
             breaks.retain(|difference| !INHERITED.iter().any(|end| difference.ends_with(end)));
             breaks.retain(|difference| !DETECTED.contains(&difference.as_str()));
             breaks.retain(|difference| !difference.contains(REMOVED_DIGEST));
+            breaks.retain(|difference| !difference.contains(WIDENED_PATTERN));
             assert_eq!(breaks, [""; 0], "{file} of release {}", release.version);
         }
     }

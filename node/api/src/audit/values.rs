@@ -5,6 +5,7 @@ use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, Audi
 use confman_core::digest::Digest;
 use confman_core::ids::{LogPosition, Timestamp};
 use confman_core::principal::{Principal, PrincipalKind};
+use confman_core::text::SmolStr;
 use confman_core::value::ValueType;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -102,7 +103,7 @@ struct WireEvent {
     #[serde(skip_serializing_if = "Option::is_none")]
     comment: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    trace_id: Option<String>,
+    trace_id: Option<SmolStr>,
     previous_hash: Digest,
     hash: Digest,
 }

@@ -38,6 +38,8 @@ pub struct AuditQuery {
     pub from: Option<Timestamp>,
     /// Only events before this time.
     pub to: Option<Timestamp>,
+    /// Only the changes that no second person approved.
+    pub exceptions: bool,
 }
 
 /// The sort order of a page of audit events.
@@ -59,6 +61,7 @@ impl AuditQuery {
             request,
             from,
             to,
+            exceptions,
         } = self;
         let action = action.and_then(|action| serde_json::to_value(action).ok());
         query
@@ -69,6 +72,7 @@ impl AuditQuery {
             .with("request", request.as_ref())
             .with("from", *from)
             .with("to", *to)
+            .with("exceptions", exceptions.then_some(true))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Client methods for config namespaces, their sub-resources (roles, workflow, schema binding, webhooks) and stored
 //! schemas.
 
+use confman_core::digest::Digest;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{NamespaceSettings, RoleAssignments, SchemaBinding, SettingsDocument, Workflow};
 use confman_core::review_rules::ReviewRules;
@@ -11,6 +12,7 @@ use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use super::public::not_found_as_none;
+use super::query::Query;
 use super::transport::{RequestKind, read_json};
 use super::{Client, ClientError, GovernedResult};
 use crate::listing::{Page, Paging};
@@ -18,6 +20,7 @@ use crate::namespaces::{
     CreateNamespaceBody, NamespaceView, NamespaceWrittenView, PendingView, RolesView, SchemaBindingView, WorkflowView,
 };
 use crate::schema::{SchemaItem, SchemaReport, SchemaView, SchemaWrittenView};
+use crate::subtree::SubtreeView;
 use crate::webhook::WebhooksView;
 
 /// The sub-resource that addresses all settings of a namespace, as in `PATH:settings`.
@@ -28,6 +31,16 @@ impl Client {
     pub async fn list_namespaces(&self, paging: &Paging) -> Result<Page<NamespaceView>, ClientError> {
         self.get(self.read_query().with_paging(paging).into_path("/api/v1/namespaces"))
             .await
+    }
+
+    /// Like [`Self::list_namespaces`], for `top` and those below it. Nodes before 0.10.0 refuse this with a 400.
+    pub async fn list_namespaces_within(
+        &self,
+        top: &NamespacePath,
+        paging: &Paging,
+    ) -> Result<Page<NamespaceView>, ClientError> {
+        let query = self.read_query().with("namespace", Some(top)).with_paging(paging);
+        self.get(query.into_path("/api/v1/namespaces")).await
     }
 
     /// Creates a namespace.
@@ -69,11 +82,32 @@ impl Client {
         expected: Option<u64>,
     ) -> Result<Option<PendingView>, ClientError> {
         let request = self.write_request(Method::DELETE, subresource_path(namespace, ALL_SETTINGS));
-        let response = self.transport.send(&request.with_expected_revision(expected)).await?;
-        if response.status() == StatusCode::ACCEPTED {
-            return read_json(response, RequestKind::Write).await.map(Some);
-        }
-        Ok(None)
+        read_pending(self.transport.send(&request.with_expected_revision(expected)).await?).await
+    }
+
+    /// Lists what a recursive deletion of `namespace` would end, or fails as that would.
+    pub async fn plan_recursive_deletion(&self, namespace: &NamespacePath) -> Result<SubtreeView, ClientError> {
+        let path = subresource_path(namespace, ALL_SETTINGS) + "?recursive=true&dryRun=true";
+        // A node before 0.10.0 ignores both parameters. No namespace has the revision 0, so it deletes nothing either.
+        let request = self.write_request(Method::DELETE, path).with_expected_revision(Some(0));
+        self.send_write(&request).await
+    }
+
+    /// Requests the deletion of `namespace` with everything below it, if that still has the digest `shown`. Returns
+    /// `None` if it needed no approval.
+    pub async fn request_recursive_deletion(
+        &self,
+        namespace: &NamespacePath,
+        shown: Digest,
+    ) -> Result<Option<PendingView>, ClientError> {
+        let query = Query::default()
+            .with_flag("recursive", true)
+            .with("digest", Some(shown));
+        let request = self.write_request(
+            Method::DELETE,
+            query.into_path(&subresource_path(namespace, ALL_SETTINGS)),
+        );
+        read_pending(self.transport.send(&request).await?).await
     }
 
     /// Reads the role assignments of a namespace.
@@ -228,6 +262,13 @@ impl Client {
             .await?;
         self.send_governed(&request.with_expected_revision(expected)).await
     }
+}
+
+async fn read_pending(response: reqwest::Response) -> Result<Option<PendingView>, ClientError> {
+    if response.status() == StatusCode::ACCEPTED {
+        return read_json(response, RequestKind::Write).await.map(Some);
+    }
+    Ok(None)
 }
 
 fn subresource_path(namespace: &NamespacePath, name: &str) -> String {

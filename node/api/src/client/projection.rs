@@ -8,7 +8,7 @@ use reqwest::Method;
 use super::transport::ClientRequest;
 use super::watch::Watch;
 use super::{ClientError, OperatorClient};
-use crate::internal::{CommandResponse, Items, ManagedKeys, Outcome, RecordManagedKeys};
+use crate::internal::{CommandResponse, Items, ManagedKeys, Outcome, RecordManagedKeys, RecordManualChange};
 use crate::projection::{
     CompareRequest, CompareResponse, FailedRollout, NamespaceStatus, Projection, ProjectionQuery, Publication,
 };
@@ -135,6 +135,14 @@ impl OperatorClient {
     /// Idempotent.
     pub async fn record_managed_keys(&self, body: &RecordManagedKeys) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::PUT, "/internal/v1/managed-keys", body).await
+    }
+
+    /// Audits a pause or hand edit of a `ConfigMap`. Idempotent.
+    pub async fn record_manual_change(
+        &self,
+        body: &RecordManualChange,
+    ) -> Result<CommandResponse<Outcome>, ClientError> {
+        self.write(Method::POST, "/internal/v1/manual-changes", body).await
     }
 
     /// Watches every change in the cluster, without values, starting after the event `from` or else now.

@@ -106,15 +106,27 @@ impl Client {
         Self::build(options, Some(Proxy::custom(move |url| proxy_for(url.as_str()))))
     }
 
+    /// Like [`Self::new`], but concurrent requests share one HTTP/2 connection. The endpoints must be `http` URLs that
+    /// lead straight to a node, as a port-forward does, because a proxy may speak only HTTP/1.1.
+    pub fn with_http2(options: &ClientOptions) -> Result<Self, BuildError> {
+        let transport = Transport::http2(&options.endpoints, tls_config(None, None)?, options.timeout)?;
+        Ok(Self::from_transport(transport, options))
+    }
+
     fn build(options: &ClientOptions, proxy: Option<Proxy>) -> Result<Self, BuildError> {
         let tls = tls_config(options.ca_pem.as_deref(), None)?;
-        Ok(Self {
-            transport: Transport::new(&options.endpoints, tls, options.timeout, proxy)?,
+        let transport = Transport::new(&options.endpoints, tls, options.timeout, proxy)?;
+        Ok(Self::from_transport(transport, options))
+    }
+
+    fn from_transport(transport: Transport, options: &ClientOptions) -> Self {
+        Self {
+            transport,
             credential: options.credential.clone(),
             idempotency_key: None,
             consistency: Consistency::Stale,
             max_age: None,
-        })
+        }
     }
 
     /// Returns a client that shares the connection pool but uses this bearer token, such as one that replaces an

@@ -26,17 +26,16 @@ impl Client {
         self.get(resource_path("rollouts", namespace)).await
     }
 
-    /// Counts the published changes that some applications of `namespace` do not get; 0 if that cannot be read.
-    pub async fn held_changes(&self, namespace: &NamespacePath) -> usize {
-        let Ok(rollout) = self.rollout(namespace).await else {
-            return 0;
-        };
+    /// Counts the published changes that some applications of `namespace` do not get. Fails with 404 if there is no
+    /// rollout.
+    pub async fn count_withheld_changes(&self, namespace: &NamespacePath) -> Result<usize, ClientError> {
+        let rollout = self.rollout(namespace).await?;
         let states = rollout.changes.iter().map(|change| change.state);
         if rollout.is_watch {
             // A watch withholds nothing, so only an ancestor's rollout can.
-            return states.filter(|state| *state == RolloutChangeState::Queued).count();
+            return Ok(states.filter(|state| *state == RolloutChangeState::Queued).count());
         }
-        states.filter(|state| *state != RolloutChangeState::Baking).count()
+        Ok(states.filter(|state| *state != RolloutChangeState::Baking).count())
     }
 
     /// Promotes or aborts the rollout of `namespace`.

@@ -24,6 +24,8 @@ const TCP_USER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an idle connection stays in the pool. Kept short, so that the client closes it before a restarted node
 /// would reset it.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(20);
+/// How often an HTTP/2 connection with open requests is checked. Every request would otherwise keep using a dead one.
+const PING_INTERVAL: Duration = Duration::from_secs(10);
 /// Maximum size of an error body that is parsed. Nodes never send a larger problem, so such a body is not from a node.
 const MAX_PROBLEM_BYTES: usize = 64 * 1024;
 
@@ -144,6 +146,24 @@ impl Transport {
         tls: ClientConfig,
         timeout: Duration,
     ) -> Result<Self, BuildError> {
+        Self::build(builder.http1_only(), endpoints, tls, timeout)
+    }
+
+    /// Creates a transport whose requests to an endpoint share one HTTP/2 connection.
+    pub(super) fn http2(endpoints: &[String], tls: ClientConfig, timeout: Duration) -> Result<Self, BuildError> {
+        let builder = reqwest::Client::builder()
+            .no_proxy()
+            .http2_prior_knowledge()
+            .http2_keep_alive_interval(PING_INTERVAL);
+        Self::build(builder, endpoints, tls, timeout)
+    }
+
+    fn build(
+        builder: reqwest::ClientBuilder,
+        endpoints: &[String],
+        tls: ClientConfig,
+        timeout: Duration,
+    ) -> Result<Self, BuildError> {
         let parsed = endpoints.iter().map(|endpoint| parse_endpoint(endpoint));
         let parsed: Vec<Url> = parsed.collect::<Result<_, _>>()?;
         if parsed.is_empty() {
@@ -153,7 +173,6 @@ impl Transport {
         let builder = builder.tcp_user_timeout(TCP_USER_TIMEOUT);
         let http = builder
             .tls_backend_preconfigured(tls)
-            .http1_only()
             .user_agent(concat!("confman-client/", env!("CARGO_PKG_VERSION")))
             .redirect(reqwest::redirect::Policy::none())
             .connect_timeout(CONNECT_TIMEOUT.min(timeout))

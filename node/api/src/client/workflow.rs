@@ -9,6 +9,7 @@ use super::transport::ClientRequest;
 use super::{Client, ClientError};
 use crate::change_set::ChangeSetBody;
 use crate::comment::{CommentBody, CommentView};
+use crate::dry_run::DryRunView;
 use crate::listing::{Page, Paging};
 use crate::merge::{MergeBody, MergeView};
 use crate::parse::ParsedView;
@@ -113,6 +114,24 @@ impl Client {
     /// Activates the standby change `id` or ends its activation, and returns the activation.
     pub async fn activate(&self, id: &RequestId, body: &ActivationBody) -> Result<PublishRequestView, ClientError> {
         let request = self.json_request(Method::POST, format!("/api/v1/publish-requests/{id}/activate"), body)?;
+        self.send_write(&request).await
+    }
+
+    /// Returns what [`Self::activate`] would do.
+    pub async fn plan_activation(&self, id: &RequestId, body: &ActivationBody) -> Result<DryRunView, ClientError> {
+        let path = format!("/api/v1/publish-requests/{id}/activate?dryRun=true");
+        let request = self.json_request(Method::POST, path, body)?;
+        self.send_write(&request).await
+    }
+
+    /// Returns what [`Self::undo`] would do.
+    pub async fn plan_undo(&self, id: &RequestId, digest: Digest) -> Result<DryRunView, ClientError> {
+        let body = DecisionBody {
+            digest: Some(digest),
+            comment: None,
+        };
+        let path = format!("/api/v1/publish-requests/{id}/undo?dryRun=true");
+        let request = self.json_request(Method::POST, path, &body)?;
         self.send_write(&request).await
     }
 

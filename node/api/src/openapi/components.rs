@@ -30,6 +30,7 @@ use crate::delivery::{
 };
 use crate::diff::{BinaryView, DiffEntryView, DiffView, SettingsDiffView};
 use crate::draft::{DraftView, DraftWrittenView};
+use crate::dry_run::{AudienceView, DryRunView, ServedKeyView};
 use crate::effective::EffectiveValueView;
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
 use crate::encryption::{EncryptionKeyView, EncryptionKeysView, KeyUsageView, ReencryptionBody};
@@ -61,9 +62,10 @@ use crate::rollout::{
     RolloutChangeState, RolloutChangeView, RolloutDecisionBody, RolloutObservation, RolloutPodView, RolloutReaderView,
     RolloutView,
 };
-use crate::schema::{BrokenRequestView, SchemaItem, SchemaReport, SchemaView, SchemaWrittenView};
+use crate::schema::{AccessLossView, BrokenRequestView, SchemaItem, SchemaReport, SchemaView, SchemaWrittenView};
 use crate::search::SearchMatch;
 use crate::spring::{SpringEnvironment, SpringPropertySource};
+use crate::subtree::SubtreeView;
 use crate::temporary::{ActivationBody, TemporaryView};
 use crate::watch::{
     ChangeSetEndView, ChangeView, ChangedRequest, ClosedReason, ClosedView, ReadyView, ResetReason, ResetView,
@@ -99,6 +101,9 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<NowKind>()
         .schema_from::<NowView>()
         .schema_from::<UnreachedView>()
+        .schema_from::<DryRunView>()
+        .schema_from::<AudienceView>()
+        .schema_from::<ServedKeyView>()
         .schema_from::<SettingsDiffView>()
         .schema_from::<EffectiveChangeView>()
         .schema_from::<ChangedValueView>()
@@ -140,6 +145,7 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<SchemaWrittenView>()
         .schema_from::<SchemaReport>()
         .schema_from::<BrokenRequestView>()
+        .schema_from::<AccessLossView>()
         .schema_from::<AuditEventSchema>()
         .schema_from::<AuditActorSchema>()
         .schema_from::<AuditChangeSchema>()
@@ -189,6 +195,7 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<DiffEntryView>()
         .schema_from::<BinaryView>()
         .schema_from::<ReviewView>()
+        .schema_from::<SubtreeView>()
         .schema_from::<PublishRequestItem>()
         .schema_from::<ReadersView>()
         .schema_from::<RolloutView>()

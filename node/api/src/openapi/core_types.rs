@@ -3,7 +3,8 @@
 use confman_core::audit::{AuditDetail, AuditResource, AuditWorkflow};
 use confman_core::cluster::StampKey;
 use confman_core::namespace::{
-    Channels, Freeze, Governance, HistoryRetention, SchemaBinding, SchemaReference, SettingsDocument, WorkflowSettings,
+    Channels, Freeze, Governance, HistoryRetention, SchemaBinding, SchemaReference, SettingsDocument, TemporaryRole,
+    WorkflowSettings,
 };
 use confman_core::publish_request::{ForgeApproval, PullRequestRecord};
 use confman_core::review_rules::{ApproverRule, PullRequestSource};
@@ -18,6 +19,7 @@ pub(super) fn core_schemas() -> Vec<(String, RefOr<Schema>)> {
         extensible::<SettingsDocument>(),
         extensible::<Governance>(),
         extensible::<Freeze>(),
+        extensible::<TemporaryRole>(),
         extensible::<WorkflowSettings>(),
         extensible::<ApproverRule>(),
         extensible::<PullRequestSource>(),

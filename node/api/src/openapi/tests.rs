@@ -49,6 +49,12 @@ fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
         governance: Governance {
             owner: Some("payments@example.com".to_owned()),
             inherit: true,
+            inherit_roles: false,
+            temporary_roles: BTreeSet::from([confman_core::namespace::TemporaryRole {
+                role: Role::Editor,
+                subject: Principal::user("carl"),
+                until: Timestamp::from_millis(3),
+            }]),
             roles: Role::ALL
                 .map(|role| (role, BTreeSet::from([Principal::user("ada")])))
                 .into(),
@@ -113,6 +119,7 @@ fn settings_schemas_match_serialized_fields() {
         "NamespaceSettings",
         "Governance",
         "Roles",
+        "TemporaryRole",
         "Workflow",
         "ApproverRule",
         "PullRequestSource",
@@ -185,12 +192,12 @@ fn every_schema_and_response_reference_resolves() {
 /// `make generate` regenerates the document.
 #[test]
 fn committed_document_matches_generated() {
-    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("openapi.json");
+    let path = std::path::Path::new("openapi.json");
     let generated = super::render_document();
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
-        std::fs::write(&path, &generated).expect("the document can be written");
+        std::fs::write(path, &generated).expect("the document can be written");
     }
-    let committed = std::fs::read_to_string(&path).unwrap_or_default();
+    let committed = std::fs::read_to_string(path).unwrap_or_default();
     assert!(
         committed == generated,
         "node/api/openapi.json is not current; run `make generate`"

@@ -66,6 +66,10 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
     parameter("key", "only events of this key, and of the change sets that have it"),
     parameter("action", "only this action, e.g. config.published"),
     parameter("kind", "only events with this detail.kind, e.g. rollout.failed"),
+    parameter(
+        "exceptions",
+        "true for only the changes that no second person approved, with the reason in detail.exception",
+    ),
     parameter("request", "only events of this publish request"),
     parameter("from", "only events at or after this time (RFC 3339)"),
     parameter("to", "only events before this time (RFC 3339)"),
@@ -86,6 +90,13 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
 ];
 pub(super) const SINGLE_READ_PARAMS: &[Parameter] = &[CONSISTENCY, MAX_AGE];
 pub(super) const PAGED_READ_PARAMS: &[Parameter] = &[CONSISTENCY, MAX_AGE, LIMIT, CURSOR];
+pub(super) const LIST_NAMESPACES_PARAMS: &[Parameter] = &[
+    CONSISTENCY,
+    MAX_AGE,
+    parameter("namespace", "only this namespace and those below it, by default /"),
+    LIMIT,
+    CURSOR,
+];
 pub(super) const COMMENTS_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
@@ -155,12 +166,41 @@ pub(super) const WRITE_DRAFT_PARAMS: &[Parameter] = &[
 ];
 pub(super) const WRITE_NAMESPACE_PARAMS: &[Parameter] = &[parameter(
     "dryRun",
-    "for `:schema` and `:roles`: true reports the violations and warnings that the write would cause, and changes nothing",
+    "true reports the violations, warnings and losses of access that the write would cause, and changes nothing",
 )];
-pub(super) const SUBMIT_PARAMS: &[Parameter] = &[parameter(
-    "dryRun",
-    "true validates the request and returns it with status 200 and its `review`, without submitting it",
-)];
+pub(super) const DELETE_NAMESPACE_PARAMS: &[Parameter] = &[
+    parameter(
+        "recursive",
+        "true requests the deletion with all values, descendants, roles and the API keys that are scoped to it",
+    ),
+    parameter(
+        "dryRun",
+        "with `recursive`: true returns a `SubtreeView` with status 200, without requesting anything",
+    ),
+    parameter(
+        "digest",
+        "with `recursive`: the `digest` of the dry run, which must still hold",
+    ),
+];
+const DRY_RUN_DIGEST: Parameter = parameter(
+    "digest",
+    "the `digest` of a `DryRunView`: fails with 412 if the action would now do anything else",
+);
+pub(super) const ACTION_PARAMS: &[Parameter] = &[
+    parameter(
+        "dryRun",
+        "true returns a `DryRunView` with status 200, and changes nothing",
+    ),
+    DRY_RUN_DIGEST,
+];
+pub(super) const SUBMIT_PARAMS: &[Parameter] = &[
+    parameter(
+        "dryRun",
+        "true validates the request and returns it with status 200 and its `review`, without submitting it",
+    ),
+    parameter("readers", "with `dryRun`: true returns a `DryRunView` instead"),
+    DRY_RUN_DIGEST,
+];
 pub(super) const ERASE_PARAMS: &[Parameter] = &[parameter(
     "dryRun",
     "true lists the copies with status 200, without requesting anything",
@@ -208,7 +248,7 @@ pub(super) const PARSE_PARAMS: &[Parameter] = &[
     parameter("credentials", "allow or skip: values that look like credentials"),
     parameter(
         "namespace",
-        "the namespace that the file is for: adds the deletion of items that are left over from its flattened lists",
+        "the namespace that the file is for: keeps its keys' types, and deletes the leftover items of flattened lists",
     ),
 ];
 pub(super) const WATCH_PARAMS: &[Parameter] = &[

@@ -78,7 +78,7 @@ fn plugin_command() -> String {
 }
 
 async fn add_payments(ada: &Client, bob: &Client) -> anyhow::Result<()> {
-    let reviewed = json!({"workflow": {"minApprovers": 1}, "schema": {"inline": SCHEMA}});
+    let reviewed = json!({"workflow": {"minApprovers": 1, "defaultUndoWindow": "1h"}, "schema": {"inline": SCHEMA}});
     for (path, governance) in [(NAMESPACE, reviewed), (CHILD, json!({}))] {
         let body = json!({"path": path, "settings": {"governance": governance}});
         ada.create_namespace(&serde_json::from_value(body)?).await?;
@@ -139,6 +139,6 @@ async fn add_environments(ada: &Client, bob: &Client) -> anyhow::Result<()> {
 async fn submit(user: &Client, namespace: &str, values: &Value, reason: &str) -> anyhow::Result<PublishRequestView> {
     let values = values.as_object().into_iter().flatten();
     let changes: Vec<Value> = values.map(|(key, value)| json!({"key": key, "value": value})).collect();
-    let body = json!({"namespace": namespace, "changes": changes, "reason": reason, "undoWindow": "1h"});
+    let body = json!({"namespace": namespace, "changes": changes, "reason": reason});
     Ok(user.open_change_set(&serde_json::from_str(&body.to_string())?).await?)
 }

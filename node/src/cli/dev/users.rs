@@ -68,8 +68,8 @@ impl DevUsers {
     pub fn principals() -> impl Iterator<Item = Principal> {
         USER_NAMES.into_iter().map(|name| Principal {
             kind: PrincipalKind::User,
-            realm: REALM.to_owned(),
-            name: name.to_owned(),
+            realm: REALM.into(),
+            name: name.into(),
         })
     }
 

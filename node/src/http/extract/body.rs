@@ -10,13 +10,13 @@ use confman_api::limits::Limit;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::RouteId;
 use confman_api::{limits, validation};
-use confman_core::value::{ConfigValue, ValueError};
+use confman_core::value::ConfigValue;
 use confman_formats::DecodeError;
 use garde::Validate;
 use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::context::{RequestContext, bad_parameter};
@@ -209,16 +209,49 @@ pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     }
     let mut deserializer = serde_json::Deserializer::from_slice(bytes);
     let parsed = serde_path_to_error::deserialize(&mut deserializer).map_err(|error| {
-        let path = error.path().to_string();
-        let problem = invalid_body(error.inner().to_string());
+        let (path, reason) = (error.path().to_string(), explain(error.inner(), bytes));
         if matches!(path.as_str(), "." | "?") {
-            problem.field("body")
+            invalid_body(reason)
         } else {
-            problem.field(path)
+            invalid_body(format!("{path}: {reason}")).field(path)
         }
     })?;
-    deserializer.end().map_err(|error| invalid_body(error.to_string()))?;
+    deserializer
+        .end()
+        .map_err(|error| invalid_body(explain(&error, bytes)))?;
     Ok(parsed)
+}
+
+/// Words a parser's error for someone who has filled in a form: without a position in `body`, or a Rust type.
+fn explain(error: &serde_json::Error, body: &[u8]) -> String {
+    let text = error.to_string();
+    let position = format!(" at line {} column {}", error.line(), error.column());
+    let reason = text.strip_suffix(&position).unwrap_or(&text);
+    if !error.is_data() {
+        // The parser also reports a syntax error if well-formed JSON has, say, a number in place of a variant.
+        return match serde_json::from_slice::<IgnoredAny>(body) {
+            Ok(_) => "this is none of the allowed values".to_owned(),
+            Err(_) => format!("the body is not JSON: {reason}"),
+        };
+    }
+    match reason.rsplit_once(", expected ") {
+        Some((found, expected)) => format!("{found}, expected {}", json_type_name(expected)),
+        None => reason.to_owned(),
+    }
+}
+
+fn json_type_name(rust_type: &str) -> &str {
+    match rust_type {
+        "u8" => "a whole number from 0 to 255",
+        "u16" => "a whole number from 0 to 65535",
+        "u32" => "a whole number from 0 to 4294967295",
+        "u64" | "usize" => "a whole number, 0 or more",
+        "i32" | "i64" => "a whole number",
+        "f64" => "a number",
+        "a sequence" => "a list",
+        other if other == "a map" || other.starts_with("struct ") => "an object",
+        other => other,
+    }
 }
 
 pub(crate) fn expect_json(headers: &HeaderMap) -> Result<(), Problem> {
@@ -251,7 +284,7 @@ pub(crate) fn parse_value(ctx: &RequestContext, bytes: &[u8]) -> Result<ConfigVa
         }
     };
     if content_type == "application/octet-stream" {
-        return ConfigValue::from_bytes(bytes.to_vec()).map_err(|error| invalid_value_problem(&error));
+        return ConfigValue::from_bytes(bytes.to_vec()).map_err(|error| Problem::from_value_error(&error));
     }
     let text = std::str::from_utf8(bytes).map_err(|_| invalid_body("the body is not UTF-8"))?;
     let value = if is_secret_ref {
@@ -262,13 +295,19 @@ pub(crate) fn parse_value(ctx: &RequestContext, bytes: &[u8]) -> Result<ConfigVa
     } else {
         ConfigValue::from_text(text)
     };
-    value.map_err(|error| invalid_value_problem(&error))
+    value.map_err(|error| Problem::from_value_error(&error))
 }
 
 /// Returns the media type from `Content-Type`, in lower case and without parameters.
-fn media_type(headers: &HeaderMap) -> Option<String> {
+fn media_type(headers: &HeaderMap) -> Option<Cow<'_, str>> {
     let text = headers.get(CONTENT_TYPE)?.to_str().ok()?;
-    Some(text.split(';').next().unwrap_or("").trim().to_ascii_lowercase())
+    let name = text.split(';').next().unwrap_or("").trim();
+    let is_lower_case = !name.bytes().any(|byte| byte.is_ascii_uppercase());
+    Some(if is_lower_case {
+        name.into()
+    } else {
+        name.to_ascii_lowercase().into()
+    })
 }
 
 /// Rejects JSON nested deeper than [`limits::VALUE_DEPTH`] without parsing it.
@@ -290,19 +329,6 @@ fn check_depth(bytes: &[u8]) -> Result<(), Problem> {
         }
     }
     Ok(())
-}
-
-pub(crate) fn invalid_value_problem(error: &ValueError) -> Problem {
-    let problem = |kind| Problem::new(kind, error.to_string()).field("value");
-    match error {
-        ValueError::TooLarge { .. } => problem(ProblemType::TooLarge).limit(limits::VALUE.format_value()),
-        ValueError::TooDeep { .. } => problem(ProblemType::InvalidBody).limit(limits::VALUE_DEPTH.format_value()),
-        ValueError::Malformed(_)
-        | ValueError::InexactNumber(_)
-        | ValueError::DuplicateMember(_)
-        | ValueError::BadReference { .. }
-        | ValueError::BadBase64(_) => problem(ProblemType::InvalidBody),
-    }
 }
 
 fn body_too_large(limit: &Limit) -> Problem {
@@ -344,12 +370,13 @@ mod tests {
 
     #[test]
     fn invalid_body_reports_field_and_limit() {
-        let problem = |detail, field| Problem::new(ProblemType::InvalidBody, detail).field(field);
+        let problem = |detail: &str, field: &str| invalid_body(format!("{field}: {detail}")).field(field);
         let either = problem("give either add or remove", "add");
         let address =
             problem("it is the address that peers reach the node at", "add").limit("host:port, at most 260 bytes");
-        let id =
-            |field| problem("it is a node id as GET /admin/status shows it", field).limit("a decimal number in quotes");
+        let id = |field| {
+            problem("it is a node id as the cluster status shows it", field).limit("a decimal number in quotes")
+        };
         let host = "é".repeat(129);
         for (body, expected) in [
             (json!({"add": "node:7000"}), None),

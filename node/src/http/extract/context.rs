@@ -11,16 +11,18 @@ use confman_api::reading::Consistency;
 use confman_api::routes::Route;
 use confman_core::causes::with_causes;
 use confman_core::principal::Actor;
+use confman_core::text::ToSmolStr as _;
 use confman_replication::write::ProposeError;
 use http::request::Parts;
 use http::{HeaderMap, Uri, Version};
+use jiff::SignedDuration;
 
 use super::concurrency::RequestSlot;
 use super::reservation::BodyReservation;
 use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
-use crate::net::remote;
-use crate::net::serve::connections::{Connection, ParkGuard};
+use crate::net::serve::connections::ParkGuard;
+use crate::net::serve::responder::Client;
 use crate::raft::propose::WriteOrigin;
 use crate::raft::read::ReadError;
 use crate::shares::Share;
@@ -46,6 +48,7 @@ pub enum Caller {
 pub struct RequestContext {
     pub route: &'static Route,
     pub caller: Caller,
+    pub(crate) client: Client,
     pub trace: Trace,
     /// The request's concurrency slot; `None` on routes that are exempt from the limit.
     pub slot: Option<RequestSlot>,
@@ -61,6 +64,7 @@ impl RequestContext {
     pub(crate) fn from_head(
         route: &'static Route,
         caller: Caller,
+        client: Client,
         trace: Trace,
         slot: Option<RequestSlot>,
         mut head: Parts,
@@ -72,6 +76,7 @@ impl RequestContext {
         Ok(Self {
             route,
             caller,
+            client,
             trace,
             slot,
             reservation: None,
@@ -171,7 +176,7 @@ impl RequestContext {
     pub(crate) fn long_poll_timeout(&self) -> Result<Option<Duration>, Problem> {
         let wait = self.duration_parameter("wait")?;
         let longest = limits::LONG_POLL_WAIT.duration();
-        if wait.is_some_and(|wait| wait > longest || wait.is_zero()) {
+        if wait.is_some_and(|wait| wait > longest || wait.as_millis() == 0) {
             return Err(
                 bad_parameter("wait", "must be from 1ms to the limit").limit(limits::LONG_POLL_WAIT.format_value())
             );
@@ -185,7 +190,7 @@ impl RequestContext {
             return Ok(None);
         };
         let duration = parse_duration(text);
-        let invalid = || bad_parameter(name, "must be a number of milliseconds or seconds").limit("like 500ms or 5s");
+        let invalid = || bad_parameter(name, "must be a duration of up to a day").limit("like 500ms or 5s");
         duration.map(Some).ok_or_else(invalid)
     }
 
@@ -195,16 +200,14 @@ impl RequestContext {
         if self.head.version >= Version::HTTP_2 {
             return false;
         }
-        if let Some(connection) = self.head.extensions.get::<Connection>() {
-            connection.release_slot();
-        }
+        self.client.connection.release_slot();
         true
     }
 
     /// Stops counting the connection against the connection limit until the guard is dropped. The request must already
     /// hold a watch permit, so that the watch limit bounds the connection instead.
-    pub(crate) fn park_connection(&self) -> Option<ParkGuard> {
-        self.head.extensions.get::<Connection>().map(Connection::park)
+    pub(crate) fn park_connection(&self) -> ParkGuard {
+        self.client.connection.park()
     }
 
     pub(crate) fn page_limit(&self) -> Result<usize, Problem> {
@@ -228,12 +231,15 @@ impl RequestContext {
         }
     }
 
+    pub(crate) fn has_kubernetes_login(&self) -> bool {
+        matches!(&self.caller, Caller::Known(_, credential) if credential.login_token().is_some())
+    }
+
     /// Returns the actor to put in a command: the caller's login and IP address.
     pub(crate) fn actor_with_address(&self) -> Result<Actor, Problem> {
-        let ip = self.head.extensions.get::<remote::RemoteAddress>();
         let actor = self.authenticated()?;
         Ok(Actor {
-            ip: ip.map(|address| address.0.to_string()),
+            ip: Some(self.client.address.to_smolstr()),
             ..actor.login.clone()
         })
     }
@@ -247,7 +253,7 @@ impl RequestContext {
         };
         Ok(WriteOrigin {
             credential,
-            trace_id: Some(self.trace.id().to_owned()),
+            trace_id: Some(self.trace.id().into()),
             idempotency: None,
         })
     }
@@ -273,15 +279,9 @@ fn decode_separators(uri: &Uri) -> Option<Uri> {
     (path + &query).parse().ok()
 }
 
-/// Parses `500ms` or `5s`, up to a day.
+/// Parses a duration such as `500ms` or `5s`, up to a day.
 fn parse_duration(text: &str) -> Option<Duration> {
-    let (number, unit) = text.split_at_checked(text.find(|character: char| !character.is_ascii_digit())?)?;
-    let number: u64 = number.parse().ok()?;
-    let duration = match unit {
-        "ms" => Duration::from_millis(number),
-        "s" => Duration::from_secs(number),
-        _ => return None,
-    };
+    let duration = Duration::try_from(text.parse::<SignedDuration>().ok()?).ok()?;
     (duration <= Duration::from_hours(24)).then_some(duration)
 }
 
@@ -387,7 +387,8 @@ mod tests {
         assert_eq!(parse_duration("500ms"), Some(Duration::from_millis(500)));
         assert_eq!(parse_duration("5s"), Some(Duration::from_secs(5)));
         assert_eq!(parse_duration("0s"), Some(Duration::ZERO));
-        let malformed = ["", "5", "s", "5 s", "-5s", "1.5s", "5m", "5sec", "\u{e9}s"];
+        assert_eq!(parse_duration("1m30s"), Some(Duration::from_secs(90)));
+        let malformed = ["", "5", "s", "-5s", "\u{e9}s"];
         let too_long = ["99999999999999999999s", "86401s"];
         for bad in malformed.into_iter().chain(too_long) {
             assert_eq!(parse_duration(bad), None, "{bad:?}");

@@ -8,35 +8,32 @@ use confman_core::ids::NamespacePath;
 use crate::auth::access::{Namespaces, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
 
-/// A URL path parsed both as a namespace and as a key.
-pub(crate) struct PathTarget {
-    namespace: Option<NamespacePath>,
+/// A URL path that is valid as a namespace, as a key, or as both.
+pub(crate) struct PathTarget<'p> {
+    /// The text to look up among the namespaces, which needs no parsing: a malformed path is not among them.
+    namespace: Option<&'p str>,
     key: Option<KeyTarget>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ResolvedTarget<'t> {
-    Namespace(&'t NamespacePath),
+    Namespace(NamespacePath),
     /// A key in a namespace that the caller can access. The key itself may not exist.
     Key(&'t KeyTarget),
 }
 
-impl PathTarget {
+impl<'p> PathTarget<'p> {
     /// Parses the part of the path after a route's prefix.
-    pub(crate) fn parse(path: &str) -> Result<Self, Problem> {
-        let namespace = target::parse_namespace(path);
-        let key = if path == "/" {
-            None
-        } else {
-            Some(target::parse_key(path))
+    pub(crate) fn parse(path: &'p str) -> Result<Self, Problem> {
+        let key = match target::parse_key(path) {
+            Ok(key) => Some(key),
+            Err(_) if NamespacePath::parse(path).is_ok() => None,
+            Err(problem) => return Err(problem),
         };
-        match (namespace, key) {
-            (Err(_), Some(Err(problem))) | (Err(problem), None) => Err(problem),
-            (namespace, key) => Ok(Self {
-                namespace: namespace.ok(),
-                key: key.and_then(Result::ok),
-            }),
-        }
+        Ok(Self {
+            namespace: Some(path),
+            key,
+        })
     }
 
     /// Creates a target that resolves to `key` even if a namespace has the same path.
@@ -56,9 +53,10 @@ impl PathTarget {
         action: Action,
     ) -> Option<ResolvedTarget<'_>> {
         let readable = |path: &NamespacePath| is_allowed(namespaces, actor, action, path);
-        let exists = |path: &&NamespacePath| namespaces.contains_key(*path) && readable(path);
-        if let Some(namespace) = self.namespace.as_ref().filter(exists) {
-            return Some(ResolvedTarget::Namespace(namespace));
+        if let Some((namespace, _)) = self.namespace.and_then(|path| namespaces.get_key_value(path))
+            && readable(namespace)
+        {
+            return Some(ResolvedTarget::Namespace(namespace.clone()));
         }
         let key = self.key.as_ref().filter(|key| readable(&key.namespace));
         key.map(ResolvedTarget::Key)

@@ -4,6 +4,7 @@
 //! the two apart, so role checks leave `RequestNotes` on the request's task. The notes also name the user whose stamped
 //! command the operator has relayed, so that the log names that user rather than the operator.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -19,15 +20,9 @@ use serde_json::Value;
 use crate::auth::notes::{self, RequestNotes};
 use crate::http::extract::context::Caller;
 use crate::http::response::reply;
-use crate::net::remote::RemoteAddress;
 
 /// Logs the current request if its `result` calls for that.
-pub(in crate::http) fn record(
-    route: &Route,
-    path: &str,
-    remote: Option<RemoteAddress>,
-    result: &Result<Response<Body>, Problem>,
-) {
+pub(in crate::http) fn record(route: &Route, path: &str, address: IpAddr, result: &Result<Response<Body>, Problem>) {
     if result.as_ref().is_ok_and(is_plain) {
         return;
     }
@@ -63,7 +58,7 @@ pub(in crate::http) fn record(
 
     let entry = Entry {
         principal,
-        address: remote.map(|remote| remote.0.to_canonical()),
+        address: Some(address.to_canonical()),
         request: Some(request),
         ..cause
     };

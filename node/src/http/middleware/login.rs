@@ -15,12 +15,13 @@ use http::request::Parts;
 use http::{HeaderMap, HeaderName, HeaderValue};
 
 use crate::auth::authenticator::{Authenticator, LoginError};
+use crate::auth::certificates::CertificateChain;
 use crate::auth::credential::Credential;
 use crate::auth::issuers::TokenError;
 use crate::auth::jws::JwsError;
 use crate::http::extract::context::{Caller, parse_query};
 use crate::http::extract::proof;
-use crate::net::remote::{PeerCertificates, RemoteAddress};
+use crate::net::serve::responder::Client;
 
 const API_KEY_HEADER: HeaderName = HeaderName::from_static("x-api-key");
 const CONSUL_TOKEN_HEADER: HeaderName = HeaderName::from_static("x-consul-token");
@@ -29,18 +30,30 @@ const API_KEY_FIELD: &str = "X-API-Key";
 const BEARER_FIELD: &str = "Authorization";
 const CERTIFICATE_FIELD: &str = "client certificate";
 
-pub(crate) async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) -> Result<Caller, Problem> {
-    authenticate(authenticator, route, head).await.map_err(|problem| {
-        // Consul has no 401, and its clients recognize only 403 as a refused token.
-        if route.protocol() == Protocol::Consul && problem.kind() == Some(ProblemType::Unauthorized) {
-            return Problem::new(ProblemType::Forbidden, problem.detail).field(CONSUL_TOKEN_FIELD);
-        }
-        problem
-    })
+pub(crate) async fn log_in(
+    authenticator: &Authenticator,
+    route: &Route,
+    head: &Parts,
+    client: &Client,
+) -> Result<Caller, Problem> {
+    authenticate(authenticator, route, head, client)
+        .await
+        .map_err(|problem| {
+            // Consul has no 401, and its clients recognize only 403 as a refused token.
+            if route.protocol() == Protocol::Consul && problem.kind() == Some(ProblemType::Unauthorized) {
+                return Problem::new(ProblemType::Forbidden, problem.detail).field(CONSUL_TOKEN_FIELD);
+            }
+            problem
+        })
 }
 
-async fn authenticate(authenticator: &Authenticator, route: &Route, head: &Parts) -> Result<Caller, Problem> {
-    let Some(credential) = extract_credential(head, route)? else {
+async fn authenticate(
+    authenticator: &Authenticator,
+    route: &Route,
+    head: &Parts,
+    client: &Client,
+) -> Result<Caller, Problem> {
+    let Some(credential) = extract_credential(head, client.certificates.as_ref(), route)? else {
         // Anonymous access is limited to GET, and to clusters that allow anonymous reads.
         let anonymous = match route.method {
             Method::Get => authenticator.anonymous_caller(),
@@ -48,7 +61,7 @@ async fn authenticate(authenticator: &Authenticator, route: &Route, head: &Parts
         };
         return anonymous.map(Caller::Anonymous).map_err(|error| login_problem(&error));
     };
-    match authenticator.log_in(&credential, RemoteAddress::from_head(head)).await {
+    match authenticator.log_in(&credential, client.address).await {
         Ok(caller) => Ok(Caller::Known(caller, credential)),
         Err(error @ LoginError::Key(_))
             if head.headers.contains_key(AUTHORIZATION) && !head.headers.contains_key(API_KEY_HEADER) =>
@@ -60,11 +73,14 @@ async fn authenticate(authenticator: &Authenticator, route: &Route, head: &Parts
 }
 
 /// Returns the request's credential. More than one is rejected, because they could belong to different callers.
-fn extract_credential(head: &Parts, route: &Route) -> Result<Option<Credential>, Problem> {
+fn extract_credential(
+    head: &Parts,
+    certificates: Option<&CertificateChain>,
+    route: &Route,
+) -> Result<Option<Credential>, Problem> {
     let key = single_header(&head.headers, &API_KEY_HEADER, API_KEY_FIELD)?
         .map(|value| Credential::ApiKey(header_text(value).into()));
-    let certificates = head.extensions.get::<PeerCertificates>();
-    let certificate = certificates.map(|PeerCertificates(chain)| Credential::ClientCertificate(Arc::clone(chain)));
+    let certificate = certificates.map(|chain| Credential::ClientCertificate(Arc::clone(chain)));
     let others = [key, consul_token(head, route)?, certificate];
 
     // Basic authentication is a proxy's, except that Spring's clients carry an API key in it.
@@ -217,8 +233,9 @@ mod tests {
 
     #[test]
     fn request_may_carry_only_one_credential() {
-        let one =
-            |headers: &[(&str, &str)]| extract_credential(&head(headers), &ROUTES[0]).map_err(|problem| problem.detail);
+        let one = |headers: &[(&str, &str)]| {
+            extract_credential(&head(headers), None, &ROUTES[0]).map_err(|problem| problem.detail)
+        };
         assert_eq!(one(&[]), Ok(None));
         assert_eq!(one(&[("x-api-key", "k")]), Ok(Some(Credential::ApiKey("k".into()))));
         for scheme in ["Bearer", "bearer", "BEARER"] {
@@ -233,20 +250,21 @@ mod tests {
             &[("authorization", "Basic dTpw")],
             &[("authorization", "Bearer")],
         ] {
-            let problem = extract_credential(&head(two), &ROUTES[0]).expect_err("refused");
+            let problem = extract_credential(&head(two), None, &ROUTES[0]).expect_err("refused");
             assert_eq!(problem.kind(), Some(ProblemType::Unauthorized), "{two:?}");
         }
     }
 
     #[test]
     fn certificate_with_api_key_is_rejected() {
-        let mut both = head(&[("x-api-key", "k")]);
-        both.extensions.insert(PeerCertificates(Arc::new([])));
-        let problem = extract_credential(&both, &ROUTES[0]).expect_err("two credentials");
+        let chain: CertificateChain = Arc::new([]);
+        let both = head(&[("x-api-key", "k")]);
+        let problem = extract_credential(&both, Some(&chain), &ROUTES[0]).expect_err("two credentials");
         assert!(problem.detail.contains("exactly one"));
-        let mut alone = head(&[]);
-        alone.extensions.insert(PeerCertificates(Arc::new([])));
         let expected = Credential::ClientCertificate(Arc::new([]));
-        assert_eq!(extract_credential(&alone, &ROUTES[0]), Ok(Some(expected)));
+        assert_eq!(
+            extract_credential(&head(&[]), Some(&chain), &ROUTES[0]),
+            Ok(Some(expected))
+        );
     }
 }

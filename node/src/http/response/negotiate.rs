@@ -1,4 +1,9 @@
 //! Content negotiation (`Accept`) and conditional requests (`If-Match`, `If-None-Match`).
+//!
+//! Typed header crates allocate on every read, and `headers-accept` refuses the `*; q=.2` that Java 8 sends by default.
+
+use std::borrow::Cow;
+use std::fmt::Write as _;
 
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::{Representation, ViewRepresentation};
@@ -51,9 +56,11 @@ fn select_media_type<T: Copy, const N: usize>(
     candidates: [T; N],
     media_type: impl Fn(T) -> &'static str,
 ) -> Result<T, Problem> {
-    let lines = headers.get_all(ACCEPT).iter().map(|line| line.to_str().unwrap_or(""));
-    let accept = lines.collect::<Vec<_>>().join(",");
-    if matches!(accept.as_str(), "" | "*/*") {
+    let lines = headers.get_all(ACCEPT).iter();
+    let lines = lines.map(|line| Cow::Borrowed(line.to_str().unwrap_or("")));
+    let joined = lines.reduce(|earlier, line| Cow::Owned(format!("{earlier},{line}")));
+    let accept = joined.as_deref().unwrap_or("");
+    if matches!(accept, "" | "*/*") {
         return Ok(candidates[0]);
     }
     // Fast path: most clients name exactly one media type.
@@ -61,7 +68,7 @@ fn select_media_type<T: Copy, const N: usize>(
     if let Some(named) = candidates.into_iter().find(is_named) {
         return Ok(named);
     }
-    let ranked = candidates.map(|candidate| (accept_quality(&accept, media_type(candidate)), candidate));
+    let ranked = candidates.map(|candidate| (accept_quality(accept, media_type(candidate)), candidate));
     let acceptable = ranked.into_iter().rev().filter(|(quality, _)| *quality > 0);
     let best = acceptable.max_by_key(|(quality, _)| *quality);
     best.map(|(_, candidate)| candidate).ok_or_else(|| {
@@ -193,7 +200,11 @@ pub(crate) fn expected_revision(headers: &HeaderMap) -> Result<Option<u64>, Prob
 }
 
 pub(crate) fn format_etag(digest: &Digest) -> String {
-    format!("\"{digest}\"")
+    // With exactly this capacity, the string becomes a header value without another allocation.
+    let mut tag = String::with_capacity("\"sha256:\"".len() + 2 * digest.as_bytes().len());
+    // Writing to a string does not fail.
+    let _ = write!(tag, "\"{digest}\"");
+    tag
 }
 
 #[cfg(test)]

@@ -50,6 +50,7 @@ pub(crate) fn with_shared_body(status: StatusCode, content_type: HeaderValue, bo
 pub(crate) fn not_modified() -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NOT_MODIFIED;
+    response.headers_mut().reserve(HEADER_CAPACITY);
     response
 }
 
@@ -125,6 +126,10 @@ pub(crate) fn set_freshness_headers(response: &mut Response<Body>, read_point: R
         let millis = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
         headers.insert(AGE_HEADER, HeaderValue::from(millis));
     }
+}
+
+pub(crate) fn has_freshness_headers(response: &Response<Body>) -> bool {
+    response.headers().contains_key(INDEX_HEADER)
 }
 
 pub(crate) fn set_rotation_due(response: &mut Response<Body>, since: Timestamp) {

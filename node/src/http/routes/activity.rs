@@ -14,13 +14,13 @@ use confman_api::problem::Problem;
 use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::ids::{ConfigKey, Timestamp};
 use confman_store::AuditPosition;
+use confman_views::page_history::PageHistory;
 use http::Response;
 
 use self::events::{MergedEvents, first_position_at};
 use super::audit::filter::{ActorFilter, parse_parameter};
 use super::audit::parse_position;
 use super::audit::values::{PUBLISHING_ACTIONS, ValueLoader};
-use super::page_history::PageHistory;
 use super::scan::{self, Scan, ScanResult};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};

@@ -14,9 +14,7 @@ use super::effective::view_layers;
 use crate::auth::access::{Namespaces, is_allowed};
 use crate::http::App;
 use crate::http::extract::context::RequestContext;
-use crate::http::response::view_cache::RenderedView;
-use crate::http::served::Served;
-use crate::readers::ReadScope;
+use crate::http::response::view_cache::ViewKey;
 
 /// The size limit of a response that has no pages.
 pub(super) const WHOLE_VIEW: PageBudget = PageBudget {
@@ -32,7 +30,7 @@ pub(in crate::http) fn unrouted_problem(method: &Method, path: &str) -> Option<P
             .any(|prefix| path.starts_with(prefix))
     {
         let detail = "this protocol is read-only; submit the change for review with `kubectl confman edit` or `import`, \
-                      in the console at /ui, or with POST /api/v1/publish-requests";
+                      in the console, or as a publish request";
         return Some(Problem::new(ProblemType::MethodNotAllowed, detail));
     }
     // Not a 404, after which a client that asked for a snapshot starts with no configuration.
@@ -40,15 +38,6 @@ pub(in crate::http) fn unrouted_problem(method: &Method, path: &str) -> Option<P
                   teams-payments";
     path.starts_with("/azure/")
         .then(|| Problem::new(ProblemType::InvalidPath, detail).field("path"))
-}
-
-/// Records a read of the effective view of `namespace`. Clients also try namespaces that do not exist.
-///
-/// `revision` is the log index up to which the caller now has the values, or 0 if the response had none.
-pub(super) fn record_read(app: &App, ctx: &RequestContext, namespace: &NamespacePath, served: &Served, revision: u64) {
-    if app.reader.state().namespace(namespace).is_some() {
-        app.record_read(ctx, namespace, ReadScope::Effective, served, revision);
-    }
 }
 
 /// Requires the viewer role at `path`, whether or not it exists. The refusal is a 403, because clients take a 404 or
@@ -61,18 +50,11 @@ pub(super) fn authorize(ctx: &RequestContext, namespaces: &Namespaces, path: &Na
     Err(Problem::new(ProblemType::Forbidden, detail))
 }
 
-/// Returns a cached response with values of `namespaces`, or awaits `render`. `inputs` must name everything that the
-/// response depends on besides the request's path, with revisions that were read before `render` starts.
-pub(super) async fn cached(
-    app: &App,
-    ctx: &RequestContext,
-    namespaces: &[&NamespacePath],
-    inputs: &str,
-    render: impl Future<Output = Result<RenderedView, Problem>>,
-) -> Result<RenderedView, Problem> {
+/// Returns the cache key of a response with values of `namespaces`. `inputs` must name everything that the response
+/// depends on besides the request's path, with revisions that were read before it is rendered.
+pub(super) async fn cache_key(app: &App, ctx: &RequestContext, namespaces: &[&NamespacePath], inputs: &str) -> ViewKey {
     let inputs = Digest::of([ctx.path(), inputs].join(" ").as_bytes());
-    let key = app.view_key(inputs, namespaces).await;
-    app.cached_view(ctx, &key, render).await
+    app.view_key(inputs, namespaces).await
 }
 
 /// Selects one name, or all names with a prefix.

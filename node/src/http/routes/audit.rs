@@ -19,19 +19,20 @@ use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::target;
 use confman_core::access::Action;
-use confman_core::audit::{AuditDetail, AuditEvent};
+use confman_core::audit::{AuditAction, AuditDetail, AuditEvent};
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::log_time::TimeResets;
-use confman_store::{AuditPosition, AuditRange, FilterAction, ScanOrder};
+use confman_core::state::StateView as _;
+use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
+use confman_views::request_names;
 use http::{HeaderName, HeaderValue, Response};
 use serde::Serialize;
 
 use self::filter::AuditFilter;
 use crate::auth::access::{Namespaces, inheritance_layers, is_allowed};
 use crate::http::App;
-use crate::http::extract::context::{RequestContext, bad_parameter};
+use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::extract::cursor;
-use crate::http::request_names;
 use crate::http::response::{listing, reply};
 
 const CLUSTER_ID_HEADER: HeaderName = HeaderName::from_static("confman-cluster-id");
@@ -59,7 +60,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let after = parse_after(ctx, order, is_export)?;
     let range = page_range(ctx, order, limit, after)?;
     let with_values = ctx.bool_parameter("values")?;
-    let with_detail = ctx.bool_parameter("detail")?;
+    let with_detail = ctx.bool_parameter("detail")? || filter.exceptions;
 
     let actor = ctx.authenticated()?.clone();
     let may_read = |namespaces: &Namespaces| {
@@ -67,7 +68,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     };
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
     let namespaces = app.reader.state().namespaces();
-    if !may_read(&namespaces) {
+    if !(is_allowed(&namespaces, &actor, Action::ReadPublished, &namespace) && has_existed(app, &namespace)?) {
         let detail = "the path names no namespace that the caller may read";
         return Err(Problem::new(ProblemType::NotFound, detail));
     }
@@ -115,12 +116,18 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
                 return Err(error);
             }
             let page = page?;
-            let names = with_detail.then(|| request_names::of_events(view, &caller, &page.items));
-            Ok((page, names))
+            let mut details = BTreeMap::new();
+            if with_detail {
+                let names = request_names::of_events(view, &caller, &page.items);
+                for event in &page.items {
+                    details.insert(event.id.clone(), describe(view, event, &names, &filter)?);
+                }
+            }
+            Ok((page, details))
         });
 
-        let (page, names) = page.await?;
-        let detail_of = |event: &AuditEvent| names.as_ref().map(|names| detail_with_name(event, names));
+        let (page, details) = page.await?;
+        let detail_of = |event: &AuditEvent| details.get(&event.id).cloned();
         let json = if with_values {
             let page = values::add_to_page(app, ctx.authenticated()?.clone(), page).await?;
             let items = page.items.into_iter().map(|loaded| PageItem {
@@ -146,12 +153,30 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     Ok(response)
 }
 
-fn detail_with_name(event: &AuditEvent, names: &BTreeMap<RequestId, String>) -> AuditDetail {
+/// Whether there is a namespace at `path`, or was one: a deleted one leaves its content revision.
+fn has_existed(app: &App, path: &NamespacePath) -> Result<bool, Problem> {
+    let state = app.reader.state();
+    if state.namespaces().contains_key(path) {
+        return Ok(true);
+    }
+    let revision = state.read(|view| view.content_revision(path));
+    Ok(revision.map_err(|error| storage_problem(&error))? > 0)
+}
+
+fn describe(
+    view: &SnapshotView<'_>,
+    event: &AuditEvent,
+    names: &BTreeMap<RequestId, String>,
+    filter: &AuditFilter,
+) -> Result<AuditDetail, ReadError> {
     let mut detail = event.detail();
     if let Some(workflow) = &event.workflow {
         detail.request_name = names.get(&workflow.request_id).cloned();
     }
-    detail
+    if filter.exceptions {
+        detail.exception = event.exception(view)?.as_ref().map(ToString::to_string);
+    }
+    Ok(detail)
 }
 
 fn parse_after(ctx: &RequestContext, order: ScanOrder, is_export: bool) -> Result<Option<AuditPosition>, Problem> {
@@ -168,7 +193,8 @@ fn parse_after(ctx: &RequestContext, order: ScanOrder, is_export: bool) -> Resul
 }
 
 /// Returns a test for the ancestors' events in the audit index of `namespace`, which changed its effective view. Its
-/// readers see them without a role in the ancestor, unless it has since been recreated or has stopped inheriting.
+/// readers see them without a role in the ancestor, unless it has since been recreated or has stopped inheriting. A
+/// restore concerns every namespace.
 pub(super) fn inherited_by(
     namespaces: &Namespaces,
     namespace: &NamespacePath,
@@ -177,8 +203,8 @@ pub(super) fn inherited_by(
     let created_at = namespaces.get(namespace).map(|it| it.created_at);
     let ancestors = inheritance_layers(namespaces, namespace);
     move |event| {
-        Some(resets.corrected(event.position.index, event.time)) >= created_at
-            && ancestors.contains(&event.resource.namespace)
+        created_at.is_some_and(|created_at| resets.corrected(event.position.index, event.time) >= created_at)
+            && (ancestors.contains(&event.resource.namespace) || event.action == AuditAction::ClusterRecovered)
     }
 }
 

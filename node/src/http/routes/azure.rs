@@ -2,17 +2,18 @@
 //! children. Each holds its effective keys.
 //!
 //! For example, `/azure/shop/kv?label=prod` lists the effective keys of `/shop/prod`, and the empty label those of
-//! `/shop`. The store's namespace is called the root here. `Served` is the view of a namespace that the caller gets
-//! during a rollout, and `shadowed` removes the settings that .NET would merge in the wrong order.
+//! `/shop`. The store's namespace is called the root here. `shadowed` removes the settings that .NET would merge in
+//! the wrong order.
 //!
-//! A list comes in pages, ordered by label and key. Each link to the next page carries the change index, which is the
-//! log index at which the values last changed. A later page is refused if they have changed since.
+//! A list comes in pages, ordered by label and key. Each link to the next page carries the change index, and a later
+//! page is refused if the values have changed since.
 
 mod filter;
 mod key_value;
 mod nested;
 mod shadowed;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::Bound;
@@ -36,12 +37,10 @@ use super::adapter::{self, NamePattern, Selection};
 use super::view_index::{current_index, view_revision};
 use crate::auth::access::Namespaces;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found};
-use crate::http::first_read;
 use crate::http::response::view_cache::RenderedView;
 use crate::http::response::{negotiate, reply};
-use crate::http::served::Served;
-use crate::http::{App, decrypt_version, run_blocking, secret_access};
-use crate::secrets::Secrets;
+use crate::http::served::{Answer, Decryptor, Entrance, Fetched, Rendering, Served, ValueRead};
+use crate::http::{App, run_blocking};
 use crate::validate::Gate;
 
 const ITEM_TYPE: HeaderValue = HeaderValue::from_static("application/vnd.microsoft.appconfig.kv+json; charset=utf-8");
@@ -53,9 +52,9 @@ const CURSOR_SCOPE: &str = "azure";
 type Labels = BTreeMap<String, NamespacePath>;
 
 /// Returns one key-value or a page of them, depending on the path.
-pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Option<Response<Body>>, Problem> {
     if ctx.headers().contains_key("accept-datetime") {
-        let detail = "only current values are served here; read earlier ones from /api/v1/history";
+        let detail = "only current values are served here; read earlier ones with `kubectl confman history`";
         return Err(Problem::new(ProblemType::InvalidParameter, detail).field("Accept-Datetime"));
     }
 
@@ -88,22 +87,33 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     };
 
     let labels = resolve_labels(ctx, &app.reader.state().namespaces(), &root, &labels)?;
+    let (labels, is_list) = (&labels, key.is_none());
+    let entrance = Entrance::combining(app, ctx, read_point, labels.values().map(Cow::Borrowed));
+    entrance
+        .serve(move |read| answer(app, ctx, labels, keys, after, is_list, read))
+        .await
+}
+
+async fn answer(
+    app: &App,
+    ctx: &RequestContext,
+    labels: &Labels,
+    keys: Vec<NamePattern>,
+    after: Option<PageStart>,
+    is_list: bool,
+    read: ValueRead<'_>,
+) -> Result<Answer, Problem> {
     let query = ctx.head().uri.query().unwrap_or("");
     // `inputs` is the cache key. All callers share the cache, so it names the query, and the revision and rollout view
     // of each namespace that the caller may read, and whether they get its secrets. `changed` is the highest change
     // index among them.
     let (mut inputs, mut changed) = (query.to_owned(), 0);
     let mut without_secrets = Vec::new();
-    let views: Vec<_> = labels.values().map(|it| Served::find(app, ctx, it)).collect();
-    for (namespace, served) in labels.values().zip(&views) {
-        // A new pod may have to wait until a rollout's stage has decided whether to select it. Roles and values can
-        // change meanwhile, so the read then starts again. The recursion ends because a pod gets only one such wait.
-        if first_read::wait(app, ctx, namespace, served).await? {
-            return Box::pin(read(app, ctx)).await;
-        }
+    for view in read.views() {
+        let (namespace, served) = (&*view.namespace, &view.served);
         let index = served.adjust(current_index(app, namespace).await?);
         changed = changed.max(index.changed);
-        let reads_secrets = secret_access::is_allowed(app, ctx, namespace);
+        let reads_secrets = read.gets_secrets(namespace);
         without_secrets.extend((!reads_secrets).then_some(namespace));
         let (revision, view) = (index.revision, served.cache_key_part());
         // Writing to a string does not fail.
@@ -112,44 +122,38 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
 
     let first_page_change = after.as_ref().map(|start| start.changed);
     let render = async {
-        let labels = labels.clone().into_iter().zip(views.clone()).collect();
-        let secrets = app.validator.secrets().clone();
+        let views: Vec<_> = read.views().iter().map(|view| view.served.clone()).collect();
+        let labels = labels.clone().into_iter().zip(views).collect();
+        let decryptor = read.decryptor();
         let page = app
             .read_values(move |gate| read_page(gate, labels, &keys, after.as_ref()))
             .await?;
         if let Some(namespace) = page.with_secrets.iter().find(|it| without_secrets.contains(it)) {
-            return Err(secret_access::refuse(namespace));
+            return Ok(Rendering::ForbiddenSecret(namespace.clone()));
         }
-        let query = key.is_none().then(|| query.to_owned());
-        run_blocking(move || render(page, query.as_deref(), changed, &secrets)).await?
+        let query = is_list.then(|| query.to_owned());
+        let rendered = run_blocking(move || render(page, query.as_deref(), changed, &decryptor));
+        rendered.await?.map(Rendering::Done)
     };
     let namespaces: Vec<_> = labels.values().collect();
-    let rendered = adapter::cached(app, ctx, &namespaces, &inputs, render).await?;
+    let cache_key = adapter::cache_key(app, ctx, &namespaces, &inputs).await;
+    let (guarded, rendered) = read.cached_guarded_view(&cache_key, render).await?;
 
     // A later page must fit the first one. A conditional request is exempt, because it only asks whether to reload.
     if let Some(expected) = first_page_change.filter(|_| !ctx.headers().contains_key(IF_NONE_MATCH)) {
-        check_unchanged(app, ctx, &labels, expected, rendered.revision).await?;
+        check_unchanged(app, ctx, labels, expected, rendered.revision).await?;
     }
-    let mut response = conditional_response(ctx, &rendered, if key.is_some() { ITEM_TYPE } else { LIST_TYPE })?;
+    let response = conditional_response(ctx, &rendered, if is_list { LIST_TYPE } else { ITEM_TYPE })?;
 
-    // The list of readers tells rollouts which pods have fetched a change. A poll for feature flags, a `HEAD` request
-    // and a 404 fetch no values, so they are recorded with index 0 and no rollout, which claims nothing.
+    // A poll for feature flags, a `HEAD` request and a 404 fetch no values.
     let has_values =
         rendered.status.is_success() && !query.contains(".appconfig.featureflag") && ctx.head().method == Method::GET;
-    for (namespace, served) in labels.values().zip(&views) {
-        let (served, index) = if has_values {
-            (served, rendered.revision)
-        } else {
-            (&Served::default(), 0)
-        };
-        adapter::record_read(app, ctx, namespace, served, index);
-    }
-
-    if let Some(served) = Served::most_held(&views) {
-        served.set_headers(&mut response);
-    }
-    reply::set_freshness_headers(&mut response, read_point);
-    Ok(response)
+    let fetched = if has_values {
+        Fetched::UpTo(rendered.revision)
+    } else {
+        Fetched::NoValues
+    };
+    Ok(guarded.record(fetched).answer(response))
 }
 
 /// Selects and authorizes the namespaces of the label `patterns`. As in Azure, a label that does not exist is empty.
@@ -309,10 +313,10 @@ struct KeyValueList<'l> {
 }
 
 /// Renders `page` as the list for `list_query`, or without one as a single key-value.
-fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets) -> Result<RenderedView, Problem> {
+fn render(page: Page, list_query: Option<&str>, changed: u64, decryptor: &Decryptor) -> Result<RenderedView, Problem> {
     let (mut items, mut last_key, has_secrets) = (Vec::new(), None, !page.with_secrets.is_empty());
     for (label, selection, rivals) in page.selections {
-        let mut remainders = rivals.resolve(secrets)?;
+        let mut remainders = rivals.resolve(decryptor)?;
         for version in selection.versions {
             // The next page starts after the last key that was read, even if that key is left out of this one.
             last_key = Some((label.clone(), version.key.clone()));
@@ -320,12 +324,7 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets)
                 continue;
             };
             let remainder = remainders.remove(&version.key).unwrap_or(Remainder::Whole);
-            items.extend(KeyValue::new(
-                name,
-                &decrypt_version(secrets, version)?,
-                remainder,
-                &label,
-            ));
+            items.extend(KeyValue::new(name, &decryptor.decrypt(version)?, remainder, &label));
         }
     }
 

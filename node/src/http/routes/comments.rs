@@ -23,7 +23,7 @@ pub(crate) async fn add(app: &App, ctx: &RequestContext, body: Body) -> Result<R
     check_comment_length(&comment)?;
     let command = Command::AddComment(AddComment {
         actor: incoming.actor.clone(),
-        request_id: request.id,
+        request_id: request.id.clone(),
         key,
         text: comment,
     });

@@ -1,8 +1,6 @@
 //! Handlers for published values: read one, list a namespace, or write directly where no approval is required.
 //!
-//! These routes serve a namespace's own values; `effective` adds the inherited ones. `Served` says which values the
-//! caller gets while a rollout withholds changes: a canary has a change that other pods lack. Reads of values are
-//! recorded, so that a rollout can tell which pods have fetched its change.
+//! These routes serve a namespace's own values; `effective` adds the inherited ones.
 
 pub mod delete;
 mod list;
@@ -30,9 +28,9 @@ use crate::http::extract::context::{
     RequestContext, bad_parameter, not_found, reject_namespace_parameters, storage_problem,
 };
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
+use crate::http::nested_keys;
 use crate::http::response::{negotiate, reply};
-use crate::http::served::Served;
-use crate::http::{first_read, nested_keys, secret_access};
+use crate::http::served::{Answer, Entrance, Fetched, ValueRead, Wanted};
 use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
 
@@ -60,7 +58,7 @@ pub(super) fn resolve_poll_target(app: &App, ctx: &RequestContext) -> Result<Opt
 }
 
 /// Returns a key's value or lists a namespace, depending on the path. Anything that the caller may not read is a 404.
-pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Option<Response<Body>>, Problem> {
     // Reject malformed paths before waiting for consistency.
     let path = target::strip_route_prefix(ctx.path(), PREFIX);
     let (target, wants_meta) = match target::parse_suffixed_key(path, meta::SUFFIX) {
@@ -77,52 +75,31 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 
     let namespaces = app.reader.state().namespaces();
     match target.resolve(&namespaces, actor, Action::ReadPublished) {
-        Some(ResolvedTarget::Namespace(namespace)) => {
-            let served = Served::find(app, ctx, namespace);
-            // A new pod may have to wait until a rollout's stage has decided whether to select it. Roles and values can
-            // change meanwhile, so the read then starts again. The recursion ends because a pod gets only one such
-            // wait.
-            if first_read::wait(app, ctx, namespace, &served).await? {
-                return Box::pin(read(app, ctx)).await;
-            }
-
-            let mut response = list::list(app, ctx, namespace, read_point).await?;
-            if ctx.bool_parameter("values")? {
-                app.record_read(ctx, namespace, ReadScope::Own, &served, read_point.index);
-            }
-            served.set_headers(&mut response);
-            Ok(response)
+        Some(ResolvedTarget::Namespace(ref namespace)) => {
+            let entrance = Entrance::new(app, ctx, read_point, ReadScope::Own, namespace, Wanted::Current);
+            entrance.serve(move |read| list::list(app, ctx, namespace, read)).await
         }
-
-        Some(ResolvedTarget::Key(key)) if wants_meta => meta::read(app, key),
+        Some(ResolvedTarget::Key(key)) if wants_meta => meta::read(app, key).map(Some),
         Some(ResolvedTarget::Key(key)) => {
-            // No rollout applies to a version that is asked for by number.
-            let served = match ctx.parameter("version") {
-                Some(_) => Served::default(),
-                None => Served::find(app, ctx, &key.namespace),
-            };
-            if first_read::wait(app, ctx, &key.namespace, &served).await? {
-                return Box::pin(read(app, ctx)).await;
-            }
-            read_value(app, ctx, key, &served, read_point).await
+            let wanted = ctx.parameter("version").map_or(Wanted::Current, |_| Wanted::Numbered);
+            let entrance = Entrance::new(app, ctx, read_point, ReadScope::Own, &key.namespace, wanted);
+            entrance.serve(move |read| read_value(app, ctx, key, read)).await
         }
         None => Err(not_found()),
     }
 }
 
-/// Responds with a key's live value, or with the version in the `version` parameter. The caller must already be
-/// authorized.
+/// Responds with a key's live value, or with the version in the `version` parameter.
 async fn read_value(
     app: &App,
     ctx: &RequestContext,
     target: &KeyTarget,
-    served: &Served,
-    read_point: ReadPoint,
-) -> Result<Response<Body>, Problem> {
+    read: ValueRead<'_>,
+) -> Result<Answer, Problem> {
     let number = version_parameter(ctx)?;
     let representation = negotiate::select_representation(ctx.headers())?;
 
-    let state = app.reader.state();
+    let (state, served) = (app.reader.state(), read.served());
     let found = match number {
         // A rollout applies to the caller, who may therefore get an earlier version than the live one.
         None if served.is_staged() => served.staged_version(state, &target.namespace, &target.key),
@@ -142,22 +119,21 @@ async fn read_value(
         is_secret = app.validator.marked_keys(&target.namespace).await.is_secret(version);
     }
     // An erased version counts as a secret, but has nothing left to hide.
-    if is_secret && found.as_ref().is_some_and(|(_, version)| !version.is_erased()) {
-        secret_access::authorize(app, ctx, &target.namespace)?;
-    }
+    let reveals_secret = is_secret && found.as_ref().is_some_and(|(_, version)| !version.is_erased());
+    let guarded = read.guard_secrets(reveals_secret.then_some(&target.namespace))?;
     // A read by version number says nothing about the caller's current values. `attempt` is above 0 if a stage has
     // selected the caller, and a canary that finds its key deleted has fetched the change too.
-    if number.is_none() && (found.is_some() || served.attempt > 0) {
-        app.record_read(ctx, &target.namespace, ReadScope::Own, served, read_point.index);
-    }
+    let recorded = guarded.record(if number.is_none() && (found.is_some() || served.attempt > 0) {
+        Fetched::UpTo(read.point().index)
+    } else {
+        Fetched::NotAsReader
+    });
 
     let Some((digest, version)) = found else {
-        let mut response = missing_key_response(app, ctx, read_point);
-        served.set_headers(&mut response);
-        return Ok(response);
+        return Ok(recorded.answer(missing_key_response(app, ctx, read.point())));
     };
 
-    let version = app.decrypt(version)?;
+    let version = guarded.decrypt(version)?;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()
     } else {
@@ -176,9 +152,7 @@ async fn read_value(
     if is_secret {
         reply::set_has_secret(&mut response);
     }
-    served.set_headers(&mut response);
-    reply::set_freshness_headers(&mut response, read_point);
-    Ok(response)
+    Ok(recorded.answer(response))
 }
 
 fn version_parameter(ctx: &RequestContext) -> Result<Option<u64>, Problem> {

@@ -40,11 +40,11 @@ use super::adapter::{self, NamePattern, WHOLE_VIEW};
 use super::view_index::current_index;
 use super::watch::acquire_permit;
 use crate::http::extract::context::{LONGEST_WAIT, RequestContext, bad_parameter};
-use crate::http::first_read;
 use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
-use crate::http::served::Served;
-use crate::http::{App, decrypt_version, run_blocking, secret_access};
+use crate::http::served::{Answer, Entrance, Fetched, Served, ValueRead, Wanted};
+use crate::http::{App, run_blocking};
+use crate::readers::ReadScope;
 use crate::tasks::watch::Listener;
 
 const INDEX_HEADER: HeaderName = HeaderName::from_static("x-consul-index");
@@ -70,9 +70,6 @@ struct KvQuery {
     /// The key or key prefix: the part of the path after `folder`.
     pattern: NamePattern,
     shape: Shape,
-    /// Which values of `namespace` the caller gets: during a rollout, a canary has a change that other pods lack. It is
-    /// part of the cache key, and raises the index when the rollout moves.
-    served: Served,
     /// The namespace that the path names, if a holder or keeper answers in its place. `namespace` is then that
     /// ancestor.
     missing: Option<NamespacePath>,
@@ -119,7 +116,6 @@ impl KvQuery {
             folder,
             pattern,
             shape,
-            served: Served::default(),
             missing: None,
             deciders,
         };
@@ -133,7 +129,6 @@ impl KvQuery {
         if !namespaces.contains_key(&query.namespace) || query.folder.ends_with(',') {
             query.move_to_holder(&namespaces, ctx.authenticated()?);
         }
-        query.served = Served::find(app, ctx, &query.namespace);
         Ok(query)
     }
 
@@ -143,12 +138,13 @@ impl KvQuery {
         parse_folder(&format!("{}{name}", self.folder))
     }
 
-    /// Returns the `X-Consul-Index`, given the change index of the view. It is never 0, on which clients would spin.
+    /// Returns the `X-Consul-Index`, given the change index of the caller's view. It is never 0, on which clients would
+    /// spin.
     ///
     /// It also covers the namespaces that decide which one answers, because a change there can replace the whole
     /// response without touching the view.
     async fn consul_index(&self, app: &App, changed: u64) -> Result<u64, Problem> {
-        let mut index = changed.max(self.served.switched_at).max(1);
+        let mut index = changed.max(1);
         if let Some(child) = self.outermost_missing() {
             index = index.max(current_index(app, &child).await?.changed);
         }
@@ -176,7 +172,7 @@ fn split_path(path: &str) -> (NamespacePath, String, &str) {
 }
 
 /// Serves a read of `/v1/kv`, from the cache if possible, and records the caller as a reader of the namespace.
-pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Option<Response<Body>>, Problem> {
     // The closure only decides who may wait for a future log index, which Consul's routes have no parameter for.
     // `KvQuery::resolve` authorizes the caller.
     let read_point = match ctx.parameter("consistent") {
@@ -184,16 +180,21 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         None => app.wait_for_consistency(ctx, |_| true).await?,
     };
 
-    let query = KvQuery::resolve(app, ctx)?;
-    // A new pod may have to wait until a rollout's stage has decided whether to select it. Roles and values can change
-    // meanwhile, so the read then starts again. The recursion ends because a pod gets only one such wait.
-    if first_read::wait(app, ctx, &query.namespace, &query.served).await? {
-        return Box::pin(read(app, ctx)).await;
-    }
+    let query = &KvQuery::resolve(app, ctx)?;
+    let entrance = Entrance::new(
+        app,
+        ctx,
+        read_point,
+        ReadScope::Effective,
+        &query.namespace,
+        Wanted::Current,
+    );
+    entrance.serve(move |read| answer(app, ctx, query, read)).await
+}
 
-    // `view.changed` rises only when the caller's values change, so it wakes clients. `view.revision` rises whenever
-    // the response may differ, even for a new role, so it keys the cache.
-    let view = query.served.adjust(current_index(app, &query.namespace).await?);
+async fn answer(app: &App, ctx: &RequestContext, query: &KvQuery, read: ValueRead<'_>) -> Result<Answer, Problem> {
+    // `view.changed` wakes clients, and `view.revision` keys the cache.
+    let view = read.served().adjust(current_index(app, &query.namespace).await?);
     let index = query.consul_index(app, view.changed).await?;
     let separator = ctx.parameter("separator").unwrap_or("");
     // All callers share the cache, so this must name everything that the body depends on besides the request's path.
@@ -202,23 +203,22 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         view.revision,
         query.namespace,
         query.shape as u8,
-        query.served.cache_key_part()
+        read.served().cache_key_part()
     );
     // Boxed only if it runs: most reads are cached, and would copy this large future for nothing.
-    let render = async { Box::pin(load_and_render(app, &query, separator, index)).await };
-    let rendered = adapter::cached(app, ctx, &[&query.namespace], &inputs, render).await?;
+    let render = async { Box::pin(load_and_render(app, read, query, separator, index)).await };
+    let cache_key = adapter::cache_key(app, ctx, &[&query.namespace], &inputs).await;
+    let rendered = read.cached_view(&cache_key, render).await?;
 
     if !query.deciders.is_empty() && KvQuery::resolve(app, ctx)?.namespace != query.namespace {
         // The keeper has changed during this read, as when it deleted its last key in the folder. The read may have
         // found the folder empty, so ask the namespace that answers now.
-        return Box::pin(read(app, ctx)).await;
+        return Ok(Answer::start_again());
     }
 
-    if rendered.has_secrets {
-        secret_access::authorize(app, ctx, &query.namespace)?;
-    }
+    let guarded = read.guard_secrets(rendered.has_secrets.then_some(&query.namespace))?;
 
-    let mut response = if query.shape == Shape::Raw {
+    let response = if query.shape == Shape::Raw {
         let mut response = rendered.to_response(HeaderValue::from_static("text/plain; charset=utf-8"));
         // The console shares this origin, so a browser must not take a value for a page.
         let headers = response.headers_mut();
@@ -229,31 +229,19 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         rendered.to_response(reply::JSON_CONTENT_TYPE)
     };
 
-    // The list of readers tells rollouts which pods have fetched a change. It records the log index up to which the
-    // caller has the values, where 0 claims nothing. Under a rollout, a 404 counts as fetched too, because the change
-    // may have deleted the key.
-    let has_values = rendered.status.is_success() && query.shape != Shape::Keys;
-    // Listing the keys does not fetch a change.
-    let served = (query.shape != Shape::Keys).then_some(&query.served);
+    // Under a rollout, a 404 counts as fetched too, because the change may have deleted the key.
+    let fetched = if query.shape != Shape::Keys && (rendered.status.is_success() || read.served().is_staged()) {
+        Fetched::UpTo(view.revision)
+    } else {
+        Fetched::NoValues
+    };
     // Trying a folder that is not there, as Spring does, makes no one a reader of the namespace above it.
     let is_empty_folder = query.pattern.is_prefix && !rendered.status.is_success();
     let missing = query.missing.as_ref().filter(|_| is_empty_folder);
-    adapter::record_read(
-        app,
-        ctx,
-        missing.unwrap_or(&query.namespace),
-        served.unwrap_or(&Served::default()),
-        if has_values || served.is_some_and(Served::is_staged) {
-            view.revision
-        } else {
-            0
-        },
-    );
-
-    query.served.set_headers(&mut response);
-    reply::set_freshness_headers(&mut response, read_point);
-    set_query_headers(app, &mut response, index);
-    Ok(response)
+    let answer = guarded
+        .record_in(missing.unwrap_or(&query.namespace), fetched)
+        .answer(response);
+    Ok(answer.amend(|response| set_query_headers(app, response, index)))
 }
 
 #[derive(Serialize)]
@@ -270,9 +258,15 @@ struct KvPair {
 
 /// Reads the values that the caller is served and builds the body, after a cache miss. `index` is the `X-Consul-Index`.
 /// If no key matches, the result is an empty 404, as in Consul.
-async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64) -> Result<RenderedView, Problem> {
+async fn load_and_render(
+    app: &App,
+    read: ValueRead<'_>,
+    query: &KvQuery,
+    separator: &str,
+    index: u64,
+) -> Result<RenderedView, Problem> {
     let (namespace, patterns, mut budget) = (query.namespace.clone(), [query.stored_pattern()], WHOLE_VIEW);
-    let (is_profile, served) = (query.folder.contains(','), query.served.clone());
+    let (is_profile, served) = (query.folder.contains(','), read.served().clone());
     let selection = app.read_values(move |gate| {
         let view = gate.view;
         let selection = served.read(view, || {
@@ -297,7 +291,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
     });
 
     let (has_secrets, selection) = selection.await?;
-    if selection.has_more {
+    if selection.has_more || super::effective::exceeds_view_bytes(&selection.versions) {
         return Err(super::effective::view_too_large("read a longer prefix"));
     }
     let versions = selection.versions;
@@ -308,7 +302,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
         });
     }
 
-    let (query, separator, secrets) = (query.clone(), separator.to_owned(), app.validator.secrets().clone());
+    let (query, separator, decryptor) = (query.clone(), separator.to_owned(), read.decryptor());
     let render = move || {
         if query.shape == Shape::Keys {
             return Ok(RenderedView::new(
@@ -319,7 +313,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
 
         let mut pairs = Vec::new();
         for version in versions {
-            let version = decrypt_version(&secrets, version)?;
+            let version = decryptor.decrypt(version)?;
             let bytes = version.value.as_ref().map_or(&[][..], |value| value.canonical_bytes());
             if query.shape == Shape::Raw {
                 return Ok(RenderedView::new(bytes.to_vec(), has_secrets));
@@ -432,7 +426,8 @@ impl BlockingQuery {
 
     async fn is_outdated(self, app: &App, ctx: &RequestContext) -> Result<bool, Problem> {
         let query = KvQuery::resolve(app, ctx)?;
-        let changed = current_index(app, &query.namespace).await?.changed;
+        let served = Served::find(app, ctx, &query.namespace);
+        let changed = served.adjust(current_index(app, &query.namespace).await?).changed;
         Ok(query.consul_index(app, changed).await? > self.index)
     }
 }

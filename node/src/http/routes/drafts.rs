@@ -38,7 +38,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let may_read = |namespaces: &Namespaces| target.resolve(namespaces, actor, Action::ReadDrafts).is_some();
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
     match target.resolve(&app.reader.state().namespaces(), actor, Action::ReadDrafts) {
-        Some(ResolvedTarget::Namespace(namespace)) => list::list(app, ctx, namespace, read_point).await,
+        Some(ResolvedTarget::Namespace(namespace)) => list::list(app, ctx, &namespace, read_point).await,
         Some(ResolvedTarget::Key(key)) => read_draft(app, ctx, key, read_point).await,
         None => Err(not_found()),
     }
@@ -106,7 +106,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     let value = if !is_deletion {
         body::parse_value(ctx, &incoming.bytes)?
     } else if incoming.bytes.is_empty() {
-        ConfigValue::from_json_text("null").map_err(|error| body::invalid_value_problem(&error))?
+        ConfigValue::from_json_text("null").map_err(|error| Problem::from_value_error(&error))?
     } else {
         return Err(bad_parameter("deleted", "needs an empty body"));
     };

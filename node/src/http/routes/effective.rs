@@ -1,12 +1,11 @@
 //! Serves a namespace's effective view: its own values on top of those it inherits. Read access to the namespace covers
 //! the inherited values too. Rendered views are shared through the `ViewCache`, unless they have a preview or failures.
 //!
-//! `Served` says which values the caller gets while a rollout withholds changes. A preview (`request=ID`) shows the
-//! view as if that open request were published. With `failures=true`, a value that comes from a failed change says so.
+//! A preview (`request=ID`) shows the view as if that open request were published. With `failures=true`, a value that
+//! comes from a failed change says so.
 //!
-//! Two log indexes describe a view. Its revision rises whenever a response may differ, even for a new role, and keys
-//! the cache. Its change index rises only with its values. Cursors carry it, so that no client combines pages from
-//! before and after a change.
+//! Cursors carry the view's [change index](crate::http::response::view_cache::ViewIndex), so that no client combines
+//! pages from before and after a change.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,12 +28,12 @@ use confman_formats::write::dotenv::{self, Dialect};
 use confman_formats::write::{Layout, object, properties};
 use confman_schema::SchemaSet;
 use confman_store::{PageBudget, ReadError, SnapshotView};
+use confman_views::failures;
 use http::header::{IF_NONE_MATCH, VARY};
 use http::{HeaderValue, Response};
 
 use super::collisions::{remove_lost_members, sort_for_nesting, sort_winners_first};
 use super::config::value_response;
-use super::failures;
 use super::preview::{self, Preview};
 use super::view_index::{current_index, current_revision, merged_since, view_revision};
 use crate::auth::access::{self, Namespaces};
@@ -45,20 +44,19 @@ use crate::http::extract::context::{
 };
 use crate::http::extract::cursor;
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
-use crate::http::first_read;
 use crate::http::response::listing::page_to_yaml;
 use crate::http::response::negotiate;
 use crate::http::response::reply;
 use crate::http::response::view_cache::{RenderedView, ViewKey};
-use crate::http::served::Served;
-use crate::http::{App, decrypt_version, run_blocking, secret_access};
+use crate::http::served::{Answer, Entrance, Fetched, Guarded, Served, ValueRead, Wanted};
+use crate::http::{App, run_blocking};
 use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
 
 const PREFIX: &str = "/api/v1/effective";
 
 /// Returns one effective value or the whole view, depending on the path.
-pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Option<Response<Body>>, Problem> {
     let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let actor = ctx.authenticated()?;
     let resolve = |namespaces: &Namespaces| resolve_existing(&target, namespaces, actor);
@@ -66,46 +64,42 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .wait_for_consistency(ctx, |namespaces| resolve(namespaces).is_some())
         .await?;
     let resolved = resolve(&app.reader.state().namespaces()).ok_or_else(not_found)?;
-    let served = select_view(app, ctx, resolved.namespace())?;
-    // A new pod may have to wait until a rollout's stage has decided whether to select it. Roles and values can change
-    // meanwhile, so the read then starts again. The recursion ends because a pod gets only one such wait.
-    if first_read::wait(app, ctx, resolved.namespace(), &served).await? {
-        return Box::pin(read(app, ctx)).await;
-    }
-    let preview = Preview::from_query(app, ctx, resolved.namespace()).await?;
-    let is_preview = preview.is_some();
-    let mut response = match resolved {
-        ResolvedTarget::Namespace(namespace) => read_view(app, ctx, namespace, &served, preview, read_point).await?,
-        ResolvedTarget::Key(key) => read_value(app, ctx, key, &served, preview, read_point).await?,
-    };
-    if is_preview {
-        // The caller is a reviewer, and does not count among the namespace's readers.
-        reply::set_no_store(&mut response);
-        return Ok(response);
-    }
-    app.record_read(
-        ctx,
-        resolved.namespace(),
-        ReadScope::Effective,
-        &served,
-        read_point.index,
-    );
-    served.set_headers(&mut response);
-    Ok(response)
+    let (resolved, wanted) = (&resolved, wanted_values(ctx)?);
+    let entrance = Entrance::new(app, ctx, read_point, ReadScope::Effective, resolved.namespace(), wanted);
+    entrance.serve(move |read| answer(app, ctx, resolved, read)).await
 }
 
-/// Returns the view that the caller's rollout gives them. `permanent=true` and previews instead get the published
-/// values without temporary changes, whatever a rollout withholds.
-fn select_view(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Result<Served, Problem> {
+async fn answer(
+    app: &App,
+    ctx: &RequestContext,
+    target: &ResolvedTarget<'_>,
+    read: ValueRead<'_>,
+) -> Result<Answer, Problem> {
+    let preview = Preview::from_query(app, ctx, target.namespace()).await?;
+    let is_preview = preview.is_some();
+    let (guarded, mut response) = match target {
+        ResolvedTarget::Namespace(namespace) => read_view(app, ctx, namespace, preview, read).await?,
+        ResolvedTarget::Key(key) => read_value(app, ctx, key, preview, read).await?,
+    };
+    let fetched = if is_preview {
+        reply::set_no_store(&mut response);
+        Fetched::NotAsReader
+    } else {
+        Fetched::UpTo(read.point().index)
+    };
+    Ok(guarded.record(fetched).answer(response))
+}
+
+fn wanted_values(ctx: &RequestContext) -> Result<Wanted, Problem> {
     if ctx.bool_parameter("permanent")? || ctx.parameter(preview::PARAMETER).is_some() {
-        return Ok(Served::permanent(namespace));
+        return Ok(Wanted::Permanent);
     }
-    Ok(Served::find(app, ctx, namespace))
+    Ok(Wanted::Current)
 }
 
 /// Resolves `target` for `actor`, requiring its namespace to exist.
 fn resolve_existing<'t>(
-    target: &'t PathTarget,
+    target: &'t PathTarget<'_>,
     namespaces: &Namespaces,
     actor: &AuthenticatedCaller,
 ) -> Option<ResolvedTarget<'t>> {
@@ -125,22 +119,21 @@ pub(super) fn view_layers(view: &SnapshotView<'_>, namespace: &NamespacePath) ->
     access::inheritance_layers(view.namespaces(), namespace)
 }
 
-/// Responds with the effective value of one key. The caller must already be authorized.
-async fn read_value(
+/// Responds with the effective value of one key.
+async fn read_value<'r>(
     app: &App,
     ctx: &RequestContext,
     key: &KeyTarget,
-    served: &Served,
     preview: Option<Arc<Preview>>,
-    read_point: ReadPoint,
-) -> Result<Response<Body>, Problem> {
+    read: ValueRead<'r>,
+) -> Result<(Guarded<'r>, Response<Body>), Problem> {
     let representation = negotiate::select_representation(ctx.headers())?;
     let masks_secrets = masks_secrets(
         ctx,
         matches!(representation, Representation::Json | Representation::Yaml),
     )?;
 
-    let (target, caller_view) = (key.clone(), served.clone());
+    let (target, caller_view) = (key.clone(), read.served().clone());
     let found = app.read_values(move |gate| {
         if let Some(preview) = preview {
             return preview.read_value(gate, &target.key);
@@ -153,9 +146,9 @@ async fn read_value(
 
     let Some(version) = found.await?? else {
         // `attempt` is above 0 if a rollout's stage has selected the caller. A canary that finds its key deleted has
-        // fetched the change too, and `read` records nothing after an error.
-        if served.attempt > 0 {
-            app.record_read(ctx, &key.namespace, ReadScope::Effective, served, read_point.index);
+        // fetched the change too, and `answer` records nothing after an error.
+        if read.served().attempt > 0 {
+            read.guard_secrets(None)?.record(Fetched::UpTo(read.point().index));
         }
         return Err(not_found());
     };
@@ -163,9 +156,7 @@ async fn read_value(
     let for_views = ["limit", "cursor", "dialect", "partial", "plain", failures::PARAMETER];
     reject_namespace_parameters(ctx, &for_views)?;
     let is_secret = version.is_secret();
-    if is_secret && !masks_secrets {
-        secret_access::authorize(app, ctx, &key.namespace)?;
-    }
+    let guarded = read.guard_secrets((is_secret && !masks_secrets).then_some(&key.namespace))?;
     let number = version.number;
     let digest = version.digest.ok_or_else(not_found)?;
     let schemas = app.deprecation_schemas(&key.namespace).await;
@@ -179,7 +170,7 @@ async fn read_value(
         let version = if masks_secrets {
             Arc::new(version)
         } else {
-            app.decrypt(Arc::new(version))?
+            guarded.decrypt(Arc::new(version))?
         };
         let value = version.value.as_ref().ok_or_else(not_found)?;
         let value_view = value_view(&version, &schemas, masks_secrets).ok_or_else(corrupt_value_problem)?;
@@ -196,8 +187,8 @@ async fn read_value(
     } else if is_secret {
         reply::set_no_store(&mut response);
     }
-    reply::set_freshness_headers(&mut response, read_point);
-    Ok(response)
+    reply::set_freshness_headers(&mut response, read.point());
+    Ok((guarded, response))
 }
 
 /// Parses `secrets=masked`. Only a format with metadata can tell a masked value from a real one.
@@ -275,14 +266,13 @@ impl ViewFormat {
 }
 
 /// Responds with one page of the view as JSON with metadata, or with the whole view in another format.
-async fn read_view(
+async fn read_view<'r>(
     app: &App,
     ctx: &RequestContext,
     namespace: &NamespacePath,
-    served: &Served,
     preview: Option<Arc<Preview>>,
-    read_point: ReadPoint,
-) -> Result<Response<Body>, Problem> {
+    read: ValueRead<'r>,
+) -> Result<(Guarded<'r>, Response<Body>), Problem> {
     let representation = negotiate::select_view_representation(ctx.headers())?;
     let format = ViewFormat::from_query(ctx, representation)?;
     let (limit, bytes) = if format.is_paged() {
@@ -302,7 +292,7 @@ async fn read_view(
     let is_shared = preview.is_none() && failures_for.is_none();
     let query = ViewQuery {
         namespace: namespace.clone(),
-        served: served.clone(),
+        served: read.served().clone(),
         preview,
         failures_for,
         format,
@@ -325,20 +315,19 @@ async fn read_view(
         && first_page_index.is_none()
         && ctx.headers().contains_key(IF_NONE_MATCH)
         && let Some(etag) = app.views.known_etag(&key).filter(is_current)
-        && (format.masks_secrets || secret_access::is_allowed(app, ctx, namespace))
+        && (format.masks_secrets || read.gets_secrets(namespace))
     {
-        return Ok(with_view_headers(reply::not_modified(), &key, &etag, read_point));
+        let response = with_view_headers(reply::not_modified(), &key, &etag, read.point());
+        return Ok((read.guard_secrets(None)?, response));
     }
 
     let rendered = if is_shared {
-        app.cached_view(ctx, &key, load_and_render(app, ctx, query, key.accepts_gzip))
+        read.cached_view(&key, load_and_render(app, ctx, read, query, key.accepts_gzip))
             .await?
     } else {
-        Box::pin(load_and_render(app, ctx, query, key.accepts_gzip)).await?
+        Box::pin(load_and_render(app, ctx, read, query, key.accepts_gzip)).await?
     };
-    if rendered.has_secrets {
-        secret_access::authorize(app, ctx, namespace)?;
-    }
+    let guarded = read.guard_secrets(rendered.has_secrets.then_some(namespace))?;
 
     if let Some(first) = first_page_index
         && has_changed_since(app, ctx, namespace, first).await?
@@ -353,7 +342,7 @@ async fn read_view(
     } else {
         rendered.to_response(HeaderValue::from_static(representation.media_type()))
     };
-    Ok(with_view_headers(response, &key, &etag, read_point))
+    Ok((guarded, with_view_headers(response, &key, &etag, read.point())))
 }
 
 /// Returns whether the view may differ from the one at log `index`: it has changed since, this node has not applied
@@ -366,7 +355,8 @@ async fn has_changed_since(
 ) -> Result<bool, Problem> {
     let is_lost = app.reader.state().cluster().is_some_and(|it| it.has_lost_entry(index));
     let is_ahead = index > app.validator.applied_position().index;
-    let current = select_view(app, ctx, namespace)?.adjust(current_index(app, namespace).await?);
+    let served = wanted_values(ctx)?.find(app, ctx, namespace);
+    let current = served.adjust(current_index(app, namespace).await?);
     Ok(is_lost || is_ahead || current.changed > index)
 }
 
@@ -387,6 +377,7 @@ struct ViewQuery {
 async fn load_and_render(
     app: &App,
     ctx: &RequestContext,
+    read: ValueRead<'_>,
     query: ViewQuery,
     compress: bool,
 ) -> Result<RenderedView, Problem> {
@@ -433,13 +424,13 @@ async fn load_and_render(
     let suffix = cursor::index_suffix(changed);
     let next_cursor = next.map(|key| cursor::encode(ctx, &format!("{key}{suffix}")));
 
-    // Keys are left over, and this format has no next page. Fail rather than return a part of the view.
-    if next_cursor.is_some() && !view_format.is_paged() {
+    // This format has no next page. Fail rather than return a part of the view.
+    if !view_format.is_paged() && (next_cursor.is_some() || exceeds_view_bytes(&versions)) {
         let field = if view_format.is_plain { "plain" } else { "Accept" };
         return Err(view_too_large("JSON is paginated, unless it is plain").field(field));
     }
 
-    let secrets = app.validator.secrets().clone();
+    let decryptor = read.decryptor();
     let rendered = run_blocking(move || {
         // A tag must not let anyone test guesses of a secret, so a view with secrets is tagged by its masked form.
         let masked =
@@ -447,7 +438,7 @@ async fn load_and_render(
         let versions = if view_format.masks_secrets {
             versions
         } else {
-            let decrypted = versions.into_iter().map(|version| decrypt_version(&secrets, version));
+            let decrypted = versions.into_iter().map(|version| decryptor.decrypt(version));
             decrypted.collect::<Result<_, _>>()?
         };
 
@@ -609,6 +600,13 @@ fn render_view(
         }
         ViewRepresentation::Properties => Ok(properties::render(values()).into_bytes()),
     }
+}
+
+/// Whether `versions` are too large for a response without pages. A `PageBudget` alone lets the last value exceed it.
+pub(super) fn exceeds_view_bytes<'v>(versions: impl IntoIterator<Item = &'v Version>) -> bool {
+    let values = versions.into_iter().filter_map(|version| version.value.as_ref());
+    let bytes: usize = values.map(|value| value.canonical_bytes().len()).sum();
+    bytes > limits::VIEW_BYTES.value
 }
 
 pub(super) fn view_too_large(advice: &str) -> Problem {

@@ -152,7 +152,7 @@ pub(crate) async fn read_cluster_status(app: &App) -> Result<Response<Body>, Pro
 /// Whether `namespace` keeps the roles of an object that is gone: since before cluster version 10, or since a restore.
 fn is_orphaned(namespace: &ConfigNamespace) -> bool {
     let was_declared = namespace.governance_stamp.is_some() && !namespace.path.is_root();
-    let keeps_roles = !namespace.settings.governance.roles.is_empty() && namespace.ending_grants().is_none();
+    let keeps_roles = namespace.settings.governance.subjects().next().is_some() && namespace.ending_grants().is_none();
     was_declared && namespace.claim.is_none() && keeps_roles
 }
 

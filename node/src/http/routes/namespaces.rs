@@ -4,9 +4,9 @@
 //! A subresource is one part of the settings, addressed by a suffix as in `/api/v1/namespaces/shop:roles`. Writing one
 //! replaces that part in the stored settings, and proposes them as a whole. A namespace's revision is its `ETag`.
 
+mod dry_run;
 mod obstacles;
 mod subresource;
-pub(super) mod warnings;
 
 use std::sync::Arc;
 
@@ -15,9 +15,10 @@ use confman_api::listing::Page;
 use confman_api::namespaces::{CreateNamespaceBody, NamespaceView, NamespaceWrittenView};
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::Consistency;
-use confman_api::schema::SchemaReport;
+use confman_api::subtree::SubtreeView;
 use confman_api::target;
 use confman_core::access::Action;
+use confman_core::apply::plan_recursive_deletion;
 use confman_core::cluster::ClusterRecord;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings, SchemaReference};
@@ -26,6 +27,7 @@ use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
 use confman_core::schema_text::load_referenced;
 use confman_core::state::{StateView as _, StoredSchema};
 use confman_core::warning::Warning;
+use confman_views::namespace_warnings;
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
 
@@ -35,7 +37,7 @@ use super::write::{self, AcceptedWrite, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed, lineage};
 use crate::auth::subtree::readable_bindings;
 use crate::http::App;
-use crate::http::extract::context::{RequestContext, not_found, storage_problem};
+use crate::http::extract::context::{RequestContext, bad_parameter, not_found, storage_problem};
 use crate::http::extract::{body, cursor};
 use crate::http::response::{listing, negotiate, reply};
 use crate::time::now;
@@ -53,10 +55,12 @@ fn parse_path(ctx: &RequestContext) -> Result<(NamespacePath, Subresource), Prob
     Ok((target::parse_namespace(path)?, subresource))
 }
 
-/// Lists the namespaces that the caller may read, ordered by path.
+/// Lists the namespaces that the caller may read, all or those of one subtree, ordered by path.
 pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let limit = ctx.page_limit()?;
     let after = cursor::decode(ctx)?;
+    let top = NamespacePath::parse(ctx.parameter("namespace").unwrap_or("/"));
+    let top = top.map_err(|_| bad_parameter("namespace", "must be a path, such as /shop"))?;
     let actor = ctx.authenticated()?;
     // Any caller may list, and gets only the namespaces that they may read.
     let read_point = app.wait_for_consistency(ctx, |_| true).await?;
@@ -66,6 +70,7 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .namespaces(&namespaces)
         .map(|namespace| &namespace.path)
         .filter(is_later)
+        .filter(|path| **path == top || path.is_below(&top))
         .filter(|path| is_allowed(&namespaces, actor, Action::ReadPublished, path));
     let page: Vec<_> = readable.by_ref().take(limit).collect();
     let last = page.last().filter(|_| readable.next().is_some());
@@ -88,7 +93,7 @@ fn namespace_view(
     let mut view =
         NamespaceView::with_effective_settings(namespace, &lineage, now()).with_cluster_defaults(&lineage, cluster);
     if let Some((effective, cluster)) = view.effective.as_mut().zip(cluster) {
-        effective.warnings = warnings::unmeetable_rules(&lineage, cluster);
+        effective.warnings = namespace_warnings::unmeetable_rules(&lineage, cluster);
     }
     view
 }
@@ -123,7 +128,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let caller = actor.clone();
         let validator = app.validator.clone();
         let namespace = Arc::clone(namespace);
-        app.read_blocking(move |view| warnings::on_read(view, &validator, &caller, &namespace))
+        app.read_blocking(move |view| namespace_warnings::on_read(view, &validator, &caller, &namespace))
             .await?
     } else {
         Vec::new()
@@ -150,7 +155,7 @@ pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
 
 /// Creates or replaces a namespace, or replaces one of its subresources.
 ///
-/// With `dryRun=true`, which only `:schema` and `:roles` support, it stores nothing and reports the consequences.
+/// With `dryRun=true`, it stores nothing and reports the consequences.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
     let expected = negotiate::expected_revision(ctx.headers())?;
@@ -183,26 +188,45 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
 
     // Warn of the approved standby changes that these settings would return to review or forbid. That compares the new
     // settings with the stored ones, so it must come before the write.
-    let disarmed = warnings::disarmed_standby_changes(app, ctx.authenticated()?, &path, &settings).await?;
-    if dry_run && subresource == Subresource::Roles {
-        // Both dry runs respond with a `SchemaReport`. Roles invalidate no value, so only its warnings are set.
-        return reply::json(&SchemaReport {
-            live: Vec::new(),
-            requests: Vec::new(),
-            warnings: disarmed,
-        });
-    }
+    let disarmed = disarmed_standby_changes(app, ctx, &path, &settings).await?;
     if dry_run {
-        if subresource != Subresource::Schema {
-            let detail = "only a schema and roles support a dry run: PUT …:schema?dryRun=true";
-            return Err(Problem::new(ProblemType::InvalidParameter, detail).field("dryRun"));
-        }
         check_may_read_schema(app, ctx, &path, &settings)?;
-        return subresource::dry_run_schema(app, &path, &settings, disarmed).await;
+        if subresource == Subresource::Schema {
+            return subresource::dry_run_schema(app, &path, &settings, disarmed).await;
+        }
+        let put = put_command(&incoming, &path, settings, expected);
+        return Box::pin(dry_run::respond(app, ctx, put, disarmed)).await;
     }
 
     let result = propose_put_namespace(app, incoming, &path, settings, expected).await?;
     respond_to_write(app, ctx, &path, result, StatusCode::OK, disarmed).await
+}
+
+/// The keywords that do not apply in `path` under the schema of `settings`.
+pub(super) async fn binding_warnings(
+    app: &App,
+    path: &NamespacePath,
+    settings: &NamespaceSettings,
+) -> Result<Vec<Warning>, Problem> {
+    let validator = app.validator.clone();
+    let path = path.clone();
+    let schema = settings.governance.schema.clone();
+    app.read_blocking(move |view| validator.binding_warnings(view, &path, schema.as_ref()))
+        .await
+}
+
+async fn disarmed_standby_changes(
+    app: &App,
+    ctx: &RequestContext,
+    path: &NamespacePath,
+    settings: &NamespaceSettings,
+) -> Result<Vec<Warning>, Problem> {
+    let (caller, path, settings) = (ctx.authenticated()?.clone(), path.clone(), Box::new(settings.clone()));
+    let validator = app.validator.clone();
+    app.read_blocking(move |view| {
+        namespace_warnings::disarmed_standby_changes(view, &validator, &caller, &path, &settings)
+    })
+    .await
 }
 
 /// Reports a referenced schema that the caller may not read as missing, as the state machine does for a real write.
@@ -239,21 +263,30 @@ fn check_may_read_schema(
     load_referenced(&text, read)?.map(drop).map_err(Problem::from_rejection)
 }
 
-async fn propose_put_namespace(
-    app: &App,
-    incoming: IncomingWrite,
+fn put_command(
+    incoming: &IncomingWrite,
     path: &NamespacePath,
     mut settings: NamespaceSettings,
     expected_revision: Option<u64>,
-) -> Result<AcceptedWrite, Problem> {
+) -> PutNamespace {
     // The key patterns of approver rules may be written with slashes, but must enter the log as keys are stored.
     settings.governance.review_rules.normalize_patterns();
-    let command = Command::PutNamespace(PutNamespace {
+    PutNamespace {
         actor: incoming.actor.clone(),
         path: path.clone(),
         settings,
         expected_revision,
-    });
+    }
+}
+
+async fn propose_put_namespace(
+    app: &App,
+    incoming: IncomingWrite,
+    path: &NamespacePath,
+    settings: NamespaceSettings,
+    expected_revision: Option<u64>,
+) -> Result<AcceptedWrite, Problem> {
+    let command = Command::PutNamespace(put_command(&incoming, path, settings, expected_revision));
     write::propose(app, incoming, command).await
 }
 
@@ -270,7 +303,8 @@ async fn respond_to_write(
     let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
     let (validator, caller) = (app.validator.clone(), ctx.authenticated()?.clone());
     let (written, index) = (path.clone(), result.index);
-    let later = app.read_blocking(move |view| warnings::after_write(view, &validator, &caller, &written, index));
+    let later =
+        app.read_blocking(move |view| namespace_warnings::after_write(view, &validator, &caller, &written, index));
     warnings.extend(later.await?);
     let Outcome::NamespaceDeclared { path, revision } = result.outcome else {
         return write::pending_response_with(result, warnings);
@@ -285,6 +319,15 @@ async fn respond_to_write(
     Ok(response)
 }
 
+/// Responds with what a recursive deletion would end. Only an admin of all of it gets that far.
+async fn plan_deletion(app: &App, ctx: &RequestContext, path: NamespacePath) -> Result<Response<Body>, Problem> {
+    let admin = ctx.authenticated()?.person.clone();
+    app.read_barrier().await?;
+    let planned = app.read_blocking(move |view| plan_recursive_deletion(view, now(), &admin, &path));
+    let subtree = planned.await?.map_err(Problem::from_rejection)?;
+    reply::json(&SubtreeView::new(&subtree, |_| true))
+}
+
 pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
     if subresource != Subresource::Whole {
@@ -294,14 +337,26 @@ pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
             .limit("a path without a part"));
     }
     let expected_revision = negotiate::expected_revision(ctx.headers())?;
+    let (is_recursive, dry_run) = (ctx.bool_parameter("recursive")?, ctx.bool_parameter("dryRun")?);
+    let subtree_digest = super::dry_run::expected_digest(ctx)?;
+    if !is_recursive && (dry_run || subtree_digest.is_some()) {
+        return Err(bad_parameter("recursive", "must be true for dryRun and digest"));
+    }
+
     let incoming = write::begin(app, ctx, body, Action::DeleteNamespace, &path).await?;
+    if dry_run {
+        return Box::pin(plan_deletion(app, ctx, path)).await;
+    }
     let command = Command::DeleteNamespace(DeleteNamespace {
         actor: incoming.actor.clone(),
         path,
         expected_revision,
+        is_recursive,
+        subtree_digest,
     });
     let result = match write::propose(app, incoming, command).await {
         Ok(result) => result,
+        Err(refusal) if is_recursive => return Err(refusal),
         Err(refusal) => return Err(Box::pin(obstacles::explain(app, ctx, refusal)).await),
     };
     let Outcome::NamespaceDeleted { .. } = result.outcome else {

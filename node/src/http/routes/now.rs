@@ -4,12 +4,10 @@
 //! caller, freezes and recent automatic undos. An entry is one change in a rollout's ledger, and a switch is an
 //! activated standby change.
 //!
-//! To find an item's action, `ActionFinder` rehearses commands: it tries them against the state machine without storing
-//! anything. That is expensive and clients poll this route, so the rehearsals are limited, and an item may have no
-//! action.
+//! [`ActionFinder`] finds each item's action. That is expensive and clients poll this route, so its rehearsals are
+//! limited, and an item may have no action.
 //!
-//! A ledger is a rollout's record of its unfinished changes, and `owner` is the namespace that has the rollout. The
-//! inbox is the list of requests that wait for the caller.
+//! `owner` is a namespace that has a rollout. The inbox is the list of requests that wait for the caller.
 
 mod standby;
 mod undone;
@@ -28,21 +26,23 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::reviewers::assess_approval;
-use confman_core::rollout::{HeldState, Rollout, WithheldChange};
+use confman_core::rollout::{ChangeState, Rollout, WithheldChange};
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
+use confman_views::actions::{ActionFinder, MAX_POLLED_REHEARSALS, offer, with_approvals};
+use confman_views::delivery;
+use confman_views::page_history::PageHistory;
+use confman_views::request_names::ReadableNames;
 use http::Response;
 
-use super::delivery;
-use super::page_history::PageHistory;
-use super::publish_requests::actions::{ActionFinder, MAX_POLLED_REHEARSALS, offer, with_approvals};
+use super::actions::action_finder;
 use super::publish_requests::list::read_inbox;
 use crate::auth::access::{is_allowed, lineage};
+use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::subtree::Subtrees;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
-use crate::http::request_names::ReadableNames;
 use crate::http::response::reply;
 use crate::time::{log_seconds_ahead, now};
 
@@ -54,9 +54,12 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let caller = ctx.authenticated()?;
     let reads_any = || app.allows_anywhere(caller, Action::ReadPublished, &NamespacePath::root());
     let read_point = app.wait_for_consistency(ctx, |_| reads_any()).await?;
-    let finder = ActionFinder::new(app, ctx)?;
+    let finder = action_finder(app, ctx)?;
+    let caller = caller.clone();
     let deploys = Box::pin(app.reporter.fetch_failed_deploys()).await;
-    let found = app.read_blocking(move |view| collect(view, &finder, &deploys)).await?;
+    let found = app
+        .read_blocking(move |view| collect(view, &caller, &finder, &deploys))
+        .await?;
     reply::json_with_freshness(read_point, &found)
 }
 
@@ -71,13 +74,19 @@ pub(in crate::http) async fn report_deploys(
     reply::json(&())
 }
 
-fn collect(view: &SnapshotView<'_>, finder: &ActionFinder, deploys: &[FailedDeploy]) -> Result<NowView, ReadError> {
-    let subtrees = Subtrees::allowing(view, &finder.caller, Action::ReadPublished);
+fn collect(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    finder: &ActionFinder,
+    deploys: &[FailedDeploy],
+) -> Result<NowView, ReadError> {
+    let subtrees = Subtrees::allowing(view, caller, Action::ReadPublished);
     let mut collector = Collector {
         view,
         subtrees: &subtrees,
+        caller,
         finder,
-        names: ReadableNames::new(view, Some(&finder.caller)),
+        names: ReadableNames::new(view, Some(caller)),
         rehearsals: BTreeMap::new(),
         found: NowView::default(),
     };
@@ -101,6 +110,7 @@ struct Collector<'a, 'r> {
     view: &'a SnapshotView<'r>,
     /// The caller may read nothing outside these.
     subtrees: &'a Subtrees,
+    caller: &'a AuthenticatedCaller,
     finder: &'a ActionFinder,
     names: ReadableNames<'a, 'r>,
     /// The rehearsals so far, by the kind of item and the namespace that made the change. They are counted apart so that
@@ -111,7 +121,7 @@ struct Collector<'a, 'r> {
 
 impl Collector<'_, '_> {
     fn may_read(&self, path: &NamespacePath) -> bool {
-        is_allowed(self.view.namespaces(), &self.finder.caller, Action::ReadPublished, path)
+        is_allowed(self.view.namespaces(), self.caller, Action::ReadPublished, path)
     }
 
     fn limit<T>(&mut self, mut items: Vec<T>) -> Vec<T> {
@@ -336,7 +346,7 @@ impl Collector<'_, '_> {
                 })?;
                 // People rely on an active switch, so it is in doubt whichever change the rollout is blocked on.
                 if item.kind == NowKind::Switch
-                    && let Some(blocked) = delivery::find_blocked(view, &self.finder.caller, &item.namespace, |_| true)
+                    && let Some(blocked) = delivery::find_blocked(view, self.caller, &item.namespace, |_| true)
                 {
                     item.message = format!("{}; {}", item.message, blocked.message);
                 }
@@ -348,7 +358,7 @@ impl Collector<'_, '_> {
 
     /// Adds the caller's inbox, each request with the decision that it waits for.
     fn add_reviews(&mut self) -> Result<(), ReadError> {
-        let caller = &self.finder.caller;
+        let caller = self.caller;
         let inbox = read_inbox(self.view, caller, MAX_ITEMS)?;
         self.found.truncated |= inbox.next.is_some();
         for listed in &inbox.items {
@@ -366,8 +376,14 @@ impl Collector<'_, '_> {
                 offer(ActionKind::Publish, &request)
             } else {
                 let lineage = lineage(self.view.namespaces(), &request.namespace);
-                let freezes = request.freezes_to_pass(&lineage, None, &cluster, now());
-                let own = assess_approval(&request, &lineage, &cluster.identity, &caller.login, &freezes);
+                // Affected descendants may now need more approvals than at submission. Only the copy is raised.
+                let mut current = PublishRequest::clone(&request);
+                let effect = request.compute_effect(self.view, &lineage)?;
+                if let Some(effect) = &effect {
+                    current.raise_requirements(effect, &cluster);
+                }
+                let freezes = current.freezes_to_pass(&lineage, effect.as_ref(), &cluster, now());
+                let own = assess_approval(&current, &lineage, &cluster.identity, &caller.login, &freezes);
                 with_approvals(offer(ActionKind::Approve, &request), own.missing_after)
             };
             self.found.items.push(NowItem {
@@ -414,7 +430,7 @@ fn needs_promotion(owner: &ConfigNamespace, rollout: &Rollout, change: &Withheld
         .iter()
         .any(|earlier| earlier.has_failed() && change.corrects.contains(&earlier.index));
     // `hidden_by` lists the temporary changes that hide its values, which a stage would therefore not test.
-    change.state == HeldState::Queued && change.hidden_by.is_empty() && (!has_operator || keeps_failed_part)
+    change.state == ChangeState::Queued && change.hidden_by.is_empty() && (!has_operator || keeps_failed_part)
 }
 
 fn is_in_manual_stage(owner: &ConfigNamespace, rollout: &Rollout) -> bool {

@@ -13,7 +13,8 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::value::ValueType;
 use confman_formats::options::Options;
-use confman_formats::{ImportResult, Message, SourceFile, import};
+use confman_formats::{ImportResult, LiveValue, Message, SourceFile, import};
+use confman_schema::SchemaSet;
 use confman_store::ReadError;
 use http::Response;
 use tokio::time::timeout;
@@ -54,10 +55,13 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     let bytes = body::read(ctx, body).await?;
     let namespace = ctx.parameter(NAMESPACE_PARAMETER).map(NamespacePath::parse).transpose();
     let namespace = namespace.map_err(|error| bad_parameter(NAMESPACE_PARAMETER, &format!("is not valid: {error}")))?;
-    if let Some(namespace) = &namespace {
+    let schemas = if let Some(namespace) = &namespace {
         authorize_read(app, ctx, Action::ReadPublished, namespace).await?;
         app.reader.state().namespace(namespace).ok_or_else(not_found)?;
-    }
+        app.load_schemas(namespace).await?
+    } else {
+        SchemaSet::default()
+    };
 
     // While it waits for a parse permit, the request gives up its slot among the node's concurrent requests.
     let permit = ctx.without_slot(async {
@@ -82,7 +86,7 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
             key: None,
         };
         let imported = large_work::run(bytes.len(), || import(&[source], &options));
-        let view = parsed_view(gate, namespace.as_ref(), imported)?;
+        let view = parsed_view(gate, namespace.as_ref(), &schemas, imported)?;
         Ok(reply::json(&view))
     });
 
@@ -91,12 +95,14 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     Ok(response)
 }
 
-/// Turns the parsed file into the changes of a request. With a `namespace`, they are fitted to its live values.
+/// Turns the parsed file into the changes of a request. With a `namespace`, they are fitted to its live values and
+/// its `schemas`.
 ///
 /// `gate` holds the snapshot, and tells which values are secret.
 fn parsed_view(
     gate: &Gate<'_, '_>,
     namespace: Option<&NamespacePath>,
+    schemas: &SchemaSet,
     mut imported: ImportResult,
 ) -> Result<ParsedView, ReadError> {
     let state = gate.view;
@@ -115,6 +121,13 @@ fn parsed_view(
             live.get(key)
                 .and_then(|it| Some((it.value.clone()?, gate.is_secret(it))))
         });
+        imported.messages.extend(messages);
+
+        let live = live_values(gate, &layers, &imported)?;
+        let messages = imported.apply_known_types(
+            |key| live.get(key).cloned(),
+            |key, value| schemas.type_mismatch(key, value),
+        );
         imported.messages.extend(messages);
     }
 
@@ -152,6 +165,30 @@ fn parsed_view(
         changes,
         messages: imported.messages.into_iter().map(message_view).collect(),
     })
+}
+
+/// Reads the effective values of the imported keys, as far as their types depend on them.
+fn live_values(
+    gate: &Gate<'_, '_>,
+    layers: &[NamespacePath],
+    imported: &ImportResult,
+) -> Result<BTreeMap<ConfigKey, LiveValue>, ReadError> {
+    let mut live = BTreeMap::new();
+    for (key, entry) in &imported.entries {
+        if let Some(version) = gate.view.effective_version(layers, key)?
+            && let Some(value) = &version.value
+        {
+            // A longer value is not the imported one, so it need not stay in memory. A secret is not compared, since
+            // the response would tell whether the file has guessed it.
+            let may_be_equal = value.canonical_bytes().len() <= entry.value.canonical_bytes().len();
+            let found = LiveValue {
+                value_type: value.value_type(),
+                value: (may_be_equal && !gate.is_secret(&version)).then(|| value.clone()),
+            };
+            live.insert(key.clone(), found);
+        }
+    }
+    Ok(live)
 }
 
 fn message_view(message: Message) -> ParseMessageView {

@@ -6,8 +6,7 @@
 //! For example, a client whose last response had `Confman-Index: 42` reads again with `index=42` and `wait`. The
 //! handler runs as soon as the values that this client gets have changed after log index 42, or else it gets a 304.
 //!
-//! A rollout can change what an application gets although nothing is published, as when a stage selects its pod. That
-//! is called a switch, and ends the wait too. A change that a rollout withholds from the application does not.
+//! A [switch](Served::switched_at) ends the wait too. A change that a rollout withholds from the application does not.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,7 +37,7 @@ use crate::auth::access::{is_allowed, lineage};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, read_problem, reject_parameters};
 use crate::http::response::reply;
-use crate::http::served::{Application, Served};
+use crate::http::served::{Application, Served, record_unchanged};
 use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
 use crate::tasks::watch::{
@@ -159,7 +158,7 @@ async fn wait_for_own_change(
             if staged.take_switch(&app.reader.state().namespaces(), scope).is_some() {
                 return Ok(None);
             }
-            app.record_read(ctx, &scope.namespace, ReadScope::Own, &served, index);
+            record_unchanged(app, ctx, &scope.namespace, ReadScope::Own, &served, index);
             let mut response = unchanged_response(app, index).await?;
             reply::set_vary_accept(&mut response);
             Ok(Some(response))
@@ -207,7 +206,7 @@ async fn wait_for_view_change(
         }
         // The time is up, or the feed has closed.
         if timeout_at(deadline, listener.changed()).await != Ok(true) {
-            app.record_read(ctx, &namespace, ReadScope::Effective, &served, applied);
+            record_unchanged(app, ctx, &namespace, ReadScope::Effective, &served, applied);
             return unchanged_response(app, applied.max(position.index)).await.map(Some);
         }
     }
@@ -271,10 +270,9 @@ async fn wait_for_change(
             WatcherEvent::Change(change) if may_read(&change.namespace) && staged.shows(&namespaces(), &change) => {
                 return WaitOutcome::Changed;
             }
-            WatcherEvent::Change(_) => {}
-            // `Woken` has no change to deliver, but the caller's roles may have changed.
-            WatcherEvent::Woken if may_read(&watcher.scope().namespace) => {}
-            WatcherEvent::Woken => return WaitOutcome::Changed,
+            // There is no change to deliver, but the caller's roles may have changed, or a temporary one may have ended.
+            WatcherEvent::Change(_) | WatcherEvent::Woken if may_read(&watcher.scope().namespace) => {}
+            WatcherEvent::Change(_) | WatcherEvent::Woken => return WaitOutcome::Changed,
             WatcherEvent::Closed(_) => return WaitOutcome::Closed,
         }
     }

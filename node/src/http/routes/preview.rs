@@ -4,8 +4,8 @@
 //! already, but no value that the diff masks.
 //!
 //! For example, `GET /api/v1/effective/shop?request=ID` shows the values of `/shop` as if that request were published.
-//! The permanent values are the published ones without temporary changes. The preview is built in two steps:
-//! `stored_values` hides what the request deletes, and `new_versions` adds what it sets.
+//! The preview is built in two steps: `stored_values` hides what the request deletes, and `new_versions` adds what it
+//! sets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use confman_core::effective::{EffectiveKey, OwnKey, resolve_key};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_core::publish_request::PublishRequest;
-use confman_core::rollout::HeldValues;
+use confman_core::rollout::EarlierValues;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_store::{PageBudget, ReadError, SnapshotView};
@@ -130,7 +130,7 @@ impl Preview {
 
     pub(super) fn read_value(&self, gate: &Gate<'_, '_>, key: &ConfigKey) -> Refusable<Option<Version>> {
         let view = gate.view;
-        let found = view.with_held_values(Some(self.stored_values(view)?), || {
+        let found = view.with_earlier_values(Some(self.stored_values(view)?), || {
             match self.new_versions(view, |written| written == key)?.pop() {
                 Some(new) => Ok(Some(new)),
                 None => view.effective_version(&self.layers, key),
@@ -150,7 +150,7 @@ impl Preview {
         let view = gate.view;
         let limit = budget.items;
         let mut by_key = BTreeMap::new();
-        let mut next = view.with_held_values(Some(self.stored_values(view)?), || {
+        let mut next = view.with_earlier_values(Some(self.stored_values(view)?), || {
             let next = view.visit_effective_versions(&self.layers, after, &mut budget, |stored| {
                 by_key.insert(stored.key.clone(), stored);
             })?;
@@ -170,7 +170,7 @@ impl Preview {
     }
 
     /// The permanent values after the request's deletions, or after its change of `final`.
-    fn stored_values(&self, view: &SnapshotView<'_>) -> Result<HeldValues, ReadError> {
+    fn stored_values(&self, view: &SnapshotView<'_>) -> Result<EarlierValues, ReadError> {
         let mut values = permanent_values_of(view, &self.namespace)?;
         let owner = &self.request.namespace;
         for deleted in self.request.effective_changes().filter(|change| change.value.is_none()) {
@@ -242,16 +242,26 @@ impl Preview {
     fn check_secrets(&self, gate: &Gate<'_, '_>, mut versions: Vec<Version>) -> Refusable<Vec<Version>> {
         let view = gate.view;
         let layers = inheritance_layers(view.namespaces(), &self.namespace);
-        let earlier = view.with_held_values(Some(permanent_values_of(view, &self.namespace)?), || {
+        for version in &mut versions {
+            version.is_sensitive |= gate.is_secret(version);
+        }
+
+        // A request for values alters only its own keys, so the others need no lookup in each layer.
+        let requested: BTreeSet<&ConfigKey> = self.request.changes().map(|change| change.key).collect();
+        let may_alter_any = self.request.spec().is_none();
+        let altered: Vec<&mut Version> = versions
+            .iter_mut()
+            .filter(|version| may_alter_any || requested.contains(&version.key))
+            .collect();
+        let earlier = view.with_earlier_values(Some(permanent_values_of(view, &self.namespace)?), || {
             let mut earlier = Vec::new();
-            for version in &versions {
+            for version in &altered {
                 // The old values could be far larger than a page, so only their descriptions are kept.
                 earlier.push(view.effective_version(&layers, &version.key)?.map(without_value));
             }
             Ok::<_, ReadError>(earlier)
         })?;
-        for (version, before) in versions.iter_mut().zip(earlier) {
-            version.is_sensitive |= gate.is_secret(version);
+        for (version, before) in altered.into_iter().zip(earlier) {
             let is_unchanged = before
                 .as_ref()
                 .is_some_and(|old| old.namespace == version.namespace && old.number == version.number);

@@ -21,7 +21,7 @@ use confman_api::projection::{
 };
 use confman_api::target;
 use confman_core::access::Role;
-use confman_core::apply::list_deletion_obstacles;
+use confman_core::apply::{find_recursive_deletion, list_deletion_obstacles};
 use confman_core::deploy::{Audience, blocked_deploys};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
@@ -39,7 +39,7 @@ use self::permanent::ServedView;
 pub(super) use self::permanent::file_content;
 use super::collisions::{remove_lost_members, sort_winners_first};
 use super::effective::view_layers;
-use super::namespaces::warnings::binding_warnings;
+use super::namespaces::binding_warnings;
 use crate::auth::access::lineage;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, reject_parameters, storage_problem};
@@ -101,24 +101,24 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             let Some(rollout) = stored.filter(|rollout| rollout.revision == revision) else {
                 return Ok(Ok(None));
             };
-            Some(rollout.held_values(|change| changes.contains(&change.index)))
+            Some(rollout.earlier_values(|change| changes.contains(&change.index)))
         } else {
-            Served::for_projection(view.namespaces(), &namespace).held_values(view)?
+            Served::for_projection(view.namespaces(), &namespace).earlier_values(view)?
         };
 
         // Only a rollout that the ledger has not adopted yet names log entries to leave out.
-        let held = if without.is_empty() {
+        let earlier = if without.is_empty() {
             served
         } else {
             match without::leave_out(view, &validator, (&namespace, &layers), served, &without)? {
-                Ok(held) => Some(held),
+                Ok(earlier) => Some(earlier),
                 Err(problem) => return Ok(Err(problem)),
             }
         };
 
-        // Within this closure, `view` shows the keys in `held` at their earlier versions. `None` means that the values
+        // Within this closure, `view` shows the keys in `earlier` at those versions. `None` means that the values
         // exceed `budget`.
-        let versions = view.with_held_values(held.clone(), || {
+        let versions = view.with_earlier_values(earlier.clone(), || {
             let Some(mut versions) = view.effective_versions_below(&layers, folder.prefix.as_ref(), budget)? else {
                 return Ok::<_, ReadError>(None);
             };
@@ -141,7 +141,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             let served = ServedView {
                 layers: &layers,
                 folder: &folder,
-                held: held.as_ref(),
+                earlier: earlier.as_ref(),
                 changes: &changes,
                 versions: &versions,
             };
@@ -190,13 +190,14 @@ pub(crate) async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<
     let read_point = app.read_barrier().await?;
     let (validator, rotation, namespace_path) = (app.validator.clone(), app.rotation.clone(), path.clone());
     let max_count = NamespaceStatus::MAX_COUNT;
-    let (keys, pending_requests, rotation_due, deploy_warnings) = app
+    let (keys, pending_requests, rotation_due, deploy_warnings, is_deleted) = app
         .read_blocking(move |view| {
             Ok((
                 view.count_live_keys(&namespace_path, max_count)?,
                 view.count_open_requests(&namespace_path, max_count)?,
                 rotation.due_keys(&namespace_path)?,
                 blocked_deploys(view, &namespace_path, Audience::KubernetesNamespace)?,
+                find_recursive_deletion(view, &namespace_path)?.is_some(),
             ))
         })
         .await?;
@@ -228,6 +229,7 @@ pub(crate) async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<
         rotation_due,
         governance,
         is_undelegated,
+        is_deleted,
         failing_webhooks,
         freeze: FreezeView::active_at(&lineage, now),
         next_freeze,

@@ -4,32 +4,21 @@
 //! the diff, the approvals and the warnings. `with_delivery` adds how far the change has reached applications, and the
 //! actions that the caller can take.
 //!
-//! A request changes either values, and then has a `spec()`, or governance. A lineage is a namespace followed by its
-//! ancestors. An effect is what the request would change in the effective views of its namespace and the descendants.
+//! A request changes either values, and then has a `spec()`, or governance.
 
-pub(super) mod actions;
 mod activation;
 mod attention;
-pub(super) mod carriers;
-mod command;
-mod conflicts;
 pub(crate) mod decide;
-mod denials;
-pub(super) mod edits;
-mod impact;
 pub(crate) mod list;
 pub(crate) mod open;
-mod restore;
-pub(super) mod revert;
-pub(super) mod reverted;
-mod review;
 pub(in crate::http) mod revisions;
-mod settings;
-mod unreached;
 pub(super) mod unreviewed;
+
+use std::sync::Arc;
 
 use axum::body::Body;
 use confman_api::approval_status::PullRequestsView;
+use confman_api::delivery::DeliveryView;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::PublishRequestView;
 use confman_api::reading::Consistency;
@@ -42,19 +31,23 @@ use confman_core::publish_request::{GovernanceChange, PublishRequest, RequestSta
 use confman_core::reviewers::{assess_approval, current_evidence};
 use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
+use confman_views::actions::ActionFinder;
+use confman_views::page_history::PageHistory;
+use confman_views::permissions::Permissions;
+use confman_views::request_names::ReadableNames;
+use confman_views::review::{self, conflicts, denials, impact, lost_roles, unreached};
+use confman_views::{carriers, delivery, reverted};
 use http::Response;
 
-use self::actions::ActionFinder;
-use super::delivery;
-use super::page_history::PageHistory;
+use super::actions::action_finder;
 use super::write::{self, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed, lineage, may_read_request};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
-use crate::http::extract::context::{Caller, RequestContext, not_found, storage_problem};
-use crate::http::request_names::ReadableNames;
+use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::response::reply;
 use crate::raft::read::ReadPoint;
+use crate::time::now;
 use crate::validate::MaskedRequest;
 
 const PREFIX: &str = "/api/v1/publish-requests/";
@@ -72,7 +65,7 @@ pub(super) async fn begin_write(
     app: &App,
     ctx: &RequestContext,
     body: Body,
-) -> Result<(PublishRequest, IncomingWrite), Problem> {
+) -> Result<(Arc<PublishRequest>, IncomingWrite), Problem> {
     let (request, caller) = (find_for_write(app, &parse_path(ctx)?.0).await?, ctx.authenticated()?);
     let check = |_: &Namespaces| {
         let is_readable = app.reader.state().read(|view| may_read_request(view, caller, &request));
@@ -84,13 +77,13 @@ pub(super) async fn begin_write(
 
 /// Loads a request. If it is not found, catches up with the leader and retries, in case it was just opened through
 /// another node.
-pub(super) async fn find_for_write(app: &App, id: &RequestId) -> Result<PublishRequest, Problem> {
+pub(super) async fn find_for_write(app: &App, id: &RequestId) -> Result<Arc<PublishRequest>, Problem> {
     let state = app.reader.state();
-    if let Some(request) = state.get_request(id).map_err(|error| storage_problem(&error))? {
+    if let Some(request) = state.get_shared_request(id).map_err(|error| storage_problem(&error))? {
         return Ok(request);
     }
     app.read_barrier().await?;
-    let request = state.get_request(id).map_err(|error| storage_problem(&error))?;
+    let request = state.get_shared_request(id).map_err(|error| storage_problem(&error))?;
     request.ok_or_else(not_found)
 }
 
@@ -124,14 +117,15 @@ pub(super) async fn find_for_read(app: &App, ctx: &RequestContext) -> Result<(Pu
 pub(crate) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (request, read_point) = find_for_read(app, ctx).await?;
     let actor = ctx.authenticated()?;
-    let is_kubernetes_login = matches!(&ctx.caller, Caller::Known(_, credential) if credential.login_token().is_some());
+    let is_kubernetes_login = ctx.has_kubernetes_login();
     let (caller, position) = (actor.clone(), app.validator.applied_position());
     // No decision is possible on a closed request that cannot be undone, so there are no refusals to explain.
     let (request, refusals) = if request.state.is_final() && !request.options.allows_undo() {
         (request, None)
     } else {
         app.read_blocking(move |view| {
-            let mut refusals = denials::compute_for_caller(view, position, &request, &caller, is_kubernetes_login)?;
+            let mut refusals =
+                denials::compute_for_caller(view, position, &request, &caller.login, is_kubernetes_login, now())?;
             for refusal in [&mut refusals.approve, &mut refusals.publish, &mut refusals.undo]
                 .into_iter()
                 .flatten()
@@ -151,7 +145,7 @@ pub(crate) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Bod
         review.refusals = refusals;
         denials::refuse_if_outdated(review);
     }
-    let view = Box::pin(with_delivery(app, ActionFinder::new(app, ctx)?, view)).await?;
+    let view = Box::pin(with_delivery(app, action_finder(app, ctx)?, view)).await?;
     reply::json_with_freshness(read_point, &view)
 }
 
@@ -167,14 +161,13 @@ async fn with_delivery(
         let Some(request) = view.request(&shown.id)?.filter(|request| request.state == shown.state) else {
             return Ok(shown);
         };
-        shown.delivery = delivery::of_request(&mut PageHistory::new(view), &finder.caller, &request)?;
+        shown.delivery = delivery::of_request(&mut PageHistory::new(view), finder.caller(), &request)?;
         if let Some(found) = &mut shown.delivery {
-            // Carriers are later changes that have values or lines of this request, and keep them after its undo.
             found.carriers = carriers::find(view, &finder, &request)?;
-            found.steps = delivery::steps::find(view, &finder.caller, &request)?;
+            found.steps = delivery::steps::find(view, finder.caller(), &request)?;
         }
         // For a standby change or its activation, these are the namespaces that do not get its values.
-        shown.unreached = unreached::find(gate, &finder.caller, &request)?;
+        shown.unreached = unreached::find(gate, finder.caller(), &request)?;
         shown.actions = finder.for_request(view, &request)?;
         if let Some(review) = &shown.review {
             shown.actions.extend(finder.for_review(&request, review));
@@ -183,9 +176,32 @@ async fn with_delivery(
     });
     let mut shown = completed.await?;
     if let Some(found) = &mut shown.delivery {
-        delivery::count_pods(app, found).await;
+        count_pods(app, found).await;
     }
     Ok(shown)
+}
+
+/// Adds how many pods have a change that is in a stage. It asks the other nodes, so listings go without it.
+async fn count_pods(app: &App, delivery: &mut DeliveryView) {
+    let Some(path) = delivery.rollout.as_ref().filter(|_| delivery.stage.is_some()) else {
+        return;
+    };
+    let Some(observed) = Box::pin(app.reporter.fetch_observation(path)).await else {
+        return;
+    };
+    let owner = app.reader.state().namespace(path);
+    let revision = owner.and_then(|owner| owner.rollout_or_watch().map(|rollout| rollout.revision));
+    if revision == Some(observed.latest.revision) {
+        let workloads = &observed.latest.workloads;
+        delivery.updated = workloads
+            .iter()
+            .map(|workload| workload.updated)
+            .reduce(u32::saturating_add);
+        delivery.desired = workloads
+            .iter()
+            .map(|workload| workload.desired)
+            .reduce(u32::saturating_add);
+    }
 }
 
 /// Builds a request's view with its review details. The view names other namespaces only if `caller` may read them.
@@ -205,10 +221,10 @@ pub(super) async fn view_with_review(
             let request = view.request(&loaded.id)?.unwrap_or(loaded);
             let request = gate.marked_keys(&request.namespace).mask_request(request);
             let may_read = |path: &NamespacePath| may_read(view, caller.as_ref(), path);
-            let names = ReadableNames::new(view, caller.as_ref());
+            let names = ReadableNames::new(view, caller.as_ref().map(|it| it as &dyn Permissions));
 
             if request.state.is_final() {
-                let mut review = review::review_view(gate, &request, None, &may_read, &names)?;
+                let mut review = review::review_view(gate, &request, None, &may_read, &names, now())?;
                 if caller.is_some() && request.state == RequestState::Superseded {
                     review.conflicts = conflicts::find(gate, &request, &[])?;
                 }
@@ -227,11 +243,12 @@ pub(super) async fn view_with_review(
                 // Affected descendants may now need more approvals than at submission. Only the copy is raised.
                 current.raise_requirements(effect, cluster);
             }
+            current.raise_subtree_requirements(view)?;
 
-            let mut review = review::review_view(gate, &current, effect.as_ref(), &may_read, &names)?;
+            let mut review = review::review_view(gate, &current, effect.as_ref(), &may_read, &names, now())?;
             if let Some((caller, cluster)) = caller.as_ref().zip(cluster) {
                 // Tell the caller what their approval would do. That of an outdated request would only close it.
-                let freezes = current.freezes_to_pass(&lineage, effect.as_ref(), &cluster, crate::time::now());
+                let freezes = current.freezes_to_pass(&lineage, effect.as_ref(), &cluster, now());
                 let mut own = assess_approval(&current, &lineage, &cluster.identity, &caller.login, &freezes);
                 own.would_count &= review.outdated.is_none();
                 review.own_approval = Some(own.into());
@@ -249,7 +266,15 @@ pub(super) async fn view_with_review(
                 );
             }
 
+            warnings.extend(lost_roles::warning(
+                &request,
+                &lineage,
+                view.cluster()?.as_deref(),
+                now(),
+            ));
+
             if let Some(effect) = &effect {
+                review.rollouts = impact::rollouts(view.namespaces(), effect, &may_read);
                 review.impact = caller.is_some().then(|| impact::impact_view(effect, &may_read));
                 let indirect = impact::indirect_changes(gate, &request, effect, &may_read)?;
                 review.effective.extend(indirect);
@@ -322,6 +347,14 @@ pub(super) async fn view_after_write(
         let marked = app.validator.marked_keys(&request.namespace).await;
         marked.mask_request(request)
     };
+
+    // With as many approvals as it asked for, only the review details tell who is still missing.
+    let is_short_despite_count = request.state == RequestState::PendingReview
+        && request.required_approvals > 0
+        && request.approvers().count() >= usize::from(request.required_approvals);
+    if is_short_despite_count && app.reader.wait_for(Consistency::AtLeast(index)).await.is_ok() {
+        return Box::pin(view_with_review(app, request, Some(ctx.authenticated()?))).await;
+    }
 
     // A change that is published already, and a governance request, get the plain view.
     if (request.state == RequestState::Published && request.undone.is_none()) || request.spec().is_none() {

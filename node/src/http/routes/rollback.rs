@@ -10,6 +10,7 @@ use confman_core::proposal::{Command, RollBackEntry};
 use confman_core::publish_request::PublishRequest;
 use http::{Response, StatusCode};
 
+use super::dry_run;
 use super::publish_requests::unreviewed::{view_after_submission, warnings_before_write};
 use super::write::{self, IncomingWrite};
 use crate::http::App;
@@ -69,6 +70,9 @@ async fn propose(
         comment: rollback.comment,
         verdict: None,
     });
+    if let Some(response) = dry_run::intercept(app, ctx, &incoming, &target.namespace, &command, &warnings).await? {
+        return Ok(response);
+    }
     let request_warnings = warnings_before_write(app, Some(ctx.authenticated()?), &command).await;
     let result = write::propose(app, incoming, command).await?;
     if let Outcome::Request(request) = &result.outcome {

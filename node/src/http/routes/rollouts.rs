@@ -25,9 +25,9 @@ use confman_core::rollout::governing_rollout;
 use http::{Response, StatusCode};
 
 use self::view::Audience;
+use super::actions::{action_finder, carriers_after_taking_back};
+use super::dry_run;
 use super::projection::namespace_parameter;
-use super::publish_requests::actions::ActionFinder;
-use super::publish_requests::carriers;
 use super::watch::check_readable;
 use super::write;
 use crate::auth::access::{is_allowed, iter_ancestry};
@@ -98,6 +98,9 @@ pub(in crate::http) async fn decide(app: &App, ctx: &RequestContext, body: Body)
         request_id: given.request,
         batch: None,
     });
+    if let Some(response) = dry_run::intercept(app, ctx, &incoming, &path, &command, &[]).await? {
+        return Ok(response);
+    }
     let result = write::propose(app, incoming, command).await?;
     // The decision has taken effect, so ignore a failure to catch up and show the local state.
     let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
@@ -106,8 +109,7 @@ pub(in crate::http) async fn decide(app: &App, ctx: &RequestContext, body: Body)
         view.decided = decided;
     }
     if decision == RolloutDecision::Abort {
-        // Carriers are later changes that have values or lines of the aborted ones, which the abort does not remove.
-        view.carriers = carriers::after_taking_back(app, ctx, view.decided.clone()).await;
+        view.carriers = carriers_after_taking_back(app, ctx, view.decided.clone()).await;
     }
     write::json_response(StatusCode::OK, &view, result.index)
 }
@@ -152,6 +154,13 @@ async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> R
         if let Some(rollout) = &mut loaded {
             // This adds a message to each running change that a descendant's temporary value keeps from being tested.
             overrides::explain(view, &caller, &mut rollout.view)?;
+            // A descendant's change can join this rollout, although the descendant has roles of its own.
+            for change in rollout.view.changes.iter_mut().chain(&mut rollout.view.covered) {
+                let may_read = is_allowed(view.namespaces(), &caller, Action::ReadPublished, &change.namespace);
+                if change.namespace.is_below(&owner) && !may_read {
+                    change.keys.clear();
+                }
+            }
         }
         Ok(loaded)
     });
@@ -164,7 +173,7 @@ async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> R
             .extend(names.map(|name| format!("the users of ConfigMap {name}")));
     }
     view.observed = latest;
-    let finder = ActionFinder::new(app, ctx)?;
+    let finder = action_finder(app, ctx)?;
     let owner = path.clone();
     view.actions = app
         .read_blocking(move |state| finder.for_rollout(state, &owner))

@@ -167,7 +167,7 @@ pub(crate) async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result
     body::expect_json(ctx.headers())?;
     let text = std::str::from_utf8(&incoming.bytes)
         .map_err(|_| Problem::new(ProblemType::InvalidBody, "the body is not UTF-8").field("body"))?;
-    let text = canonical_text(text).map_err(|error| body::invalid_value_problem(&error).field("schema"))?;
+    let text = canonical_text(text).map_err(|error| Problem::from_value_error(&error).field("schema"))?;
     let command = Command::PutSchema(PutSchema {
         actor: incoming.actor.clone(),
         path,

@@ -10,13 +10,14 @@ use confman_api::problem::Problem;
 use confman_api::search::SearchMatch;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::json::unescape;
 use confman_core::setting_name::{show_keys, to_shown, to_stored};
 use confman_core::value::ValueType;
 use confman_store::{PageBudget, ReadError};
 use http::Response;
 
 use super::scan::{self, Scan, ScanResult};
-use super::text_query::{find, fold, unescape_json};
+use super::text_query::{find, fold};
 use crate::auth::access::inheritance_layers;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
@@ -65,7 +66,7 @@ fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<S
     // The scan asks about keys and values alike, so a candidate may have either spelling of a slash.
     let shown_query = to_shown(query);
     let has_query = |text: &str| show_keys(fold(text)).split_once(&*shown_query).is_some();
-    let may_match = |text: &str| has_query(text) || unescape_json(text).is_some_and(|text| has_query(&text));
+    let may_match = |text: &str| has_query(text) || unescape(text).is_some_and(|text| has_query(&text));
 
     let (mut matches, mut has_advanced) = (Vec::new(), false);
     for (namespace, inheritors) in sources(scan).split_off(&start.namespace) {
@@ -157,7 +158,7 @@ fn match_version(gate: &Gate<'_, '_>, version: &Version, query: &str) -> Option<
     // The excerpt comes from the form that matches, so that it shows the query.
     if found.is_none()
         && value.value_type() == ValueType::Json
-        && let Some(unescaped) = text.as_deref().and_then(unescape_json)
+        && let Some(unescaped) = text.as_deref().and_then(unescape)
         && let Some(start) = find(&unescaped, query)
     {
         (text, found) = (Some(Cow::Owned(unescaped)), Some(start));

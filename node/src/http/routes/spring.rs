@@ -5,6 +5,7 @@
 //! `prod`. Its property sources are `/shop/orders/prod`, `/shop/orders` and the ancestors that those inherit from,
 //! highest precedence first. `/spring/shop/orders-prod.yml` returns the same keys merged into one file.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use axum::body::Body;
@@ -20,17 +21,16 @@ use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::{HeaderValue, Response};
 
 use super::adapter;
+use super::effective::exceeds_view_bytes;
 use super::view_index::{current_revision, view_revision};
 use crate::auth::access::{Namespaces, inheritance_layers, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::budget::large_work;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found};
-use crate::http::first_read;
 use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
-use crate::http::served::Served;
-use crate::http::{App, decrypt_version, run_blocking, secret_access};
-use crate::secrets::Secrets;
+use crate::http::served::{Answer, Decryptor, Entrance, Fetched, NamespaceView, Rendering, Served, ValueRead};
+use crate::http::{App, run_blocking};
 use crate::validate::Gate;
 
 /// What a path asks for: a target, and the format if it names a file.
@@ -93,7 +93,7 @@ struct SourceNamespace {
     namespace: NamespacePath,
     profile: Option<String>,
     is_readable: bool,
-    /// Whether the caller gets the secrets in its view. `read` sets it.
+    /// Whether the caller gets the secrets in its view. `answer` sets it.
     reads_secrets: bool,
     /// Whether the namespace has `inherit: false`.
     is_isolated: bool,
@@ -122,29 +122,32 @@ struct SourceContents {
 
 /// Returns an application's environment, or its merged properties as a file. `Accept` is ignored, because this JSON
 /// suits every version of the protocol.
-pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub async fn read(app: &App, ctx: &RequestContext) -> Result<Option<Response<Body>>, Problem> {
     let readings = parse_request(ctx)?;
     let actor = ctx.authenticated()?;
     let may_read = |namespaces: &Namespaces| readings.select(namespaces, actor).is_ok();
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
-    let ((target, format), mut sources) = readings.select(&app.reader.state().namespaces(), actor)?;
+    let (reading, sources) = readings.select(&app.reader.state().namespaces(), actor)?;
+    let entrance = Entrance::combining(app, ctx, read_point, leaves(&sources).cloned().map(Cow::Owned));
+    entrance
+        .serve(move |read| answer(app, ctx, reading, sources, read))
+        .await
+}
 
-    // A new pod's first read waits briefly while a rollout is about to select a pod, so that it can be the canary.
-    // Roles and values may change meanwhile, so the read then starts again. That ends, because a pod's reads share one
-    // deadline for each rollout.
-    let leaves = assign_views(app, ctx, &mut sources);
-    for (namespace, served) in &leaves {
-        if first_read::wait(app, ctx, namespace, served).await? {
-            return Box::pin(read(app, ctx)).await;
-        }
-    }
-
+async fn answer(
+    app: &App,
+    ctx: &RequestContext,
+    (target, format): Reading,
+    mut sources: Vec<SourceNamespace>,
+    read: ValueRead<'_>,
+) -> Result<Answer, Problem> {
+    assign_views(app, read.views(), &mut sources);
     for source in &mut sources {
-        source.reads_secrets = secret_access::is_allowed(app, ctx, &source.namespace);
+        source.reads_secrets = read.gets_secrets(&source.namespace);
     }
 
-    // `inputs` is the cache key. It must name everything besides the path that the response depends on. `switched_at`
-    // is the log index at which a rollout last changed what this caller gets, which needs no new revision.
+    // `inputs` is the cache key. It must name everything besides the path that the response depends on. A switch
+    // changes it without a new revision.
     let mut inputs = vec![target.name.clone()];
     for SourceNamespace {
         namespace,
@@ -164,56 +167,54 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 
     // This runs only if the cache has no response.
     let render = async {
-        let (sources, secrets) = (sources.clone(), app.validator.secrets().clone());
+        let (sources, decryptor) = (sources.clone(), read.decryptor());
         let contents = app.read_values(move |gate| read_sources(gate, sources)).await?;
         let contents = contents.ok_or_else(|| SpringError::TooLarge.to_problem())?;
         if let Some(namespace) = &contents.forbidden {
-            return Err(secret_access::refuse(namespace));
+            return Ok(Rendering::ForbiddenSecret(namespace.clone()));
         }
         let keys = contents.sources.iter().flat_map(|(_, keys)| keys);
         let bytes = large_work::value_bytes(keys.filter_map(|key| key.version.value.as_ref()));
-        run_blocking(move || large_work::run(bytes, || render(target, format, contents, &secrets))).await?
+        let rendered = run_blocking(move || large_work::run(bytes, || render(target, format, contents, &decryptor)));
+        rendered.await?.map(Rendering::Done)
     };
 
     let namespaces: Vec<_> = sources.iter().map(|source| &source.namespace).collect();
-    let rendered = adapter::cached(app, ctx, &namespaces, &inputs.join(" "), render).await?;
-    for (namespace, served) in &leaves {
-        adapter::record_read(app, ctx, namespace, served, rendered.revision);
-    }
+    let cache_key = adapter::cache_key(app, ctx, &namespaces, &inputs.join(" ")).await;
+    let (guarded, rendered) = read.cached_guarded_view(&cache_key, render).await?;
 
-    let mut response = rendered.to_response(match format {
+    let response = rendered.to_response(match format {
         None | Some(SpringFileFormat::Json) => reply::JSON_CONTENT_TYPE,
         Some(SpringFileFormat::Yaml | SpringFileFormat::Properties) => {
             HeaderValue::from_static("text/plain; charset=utf-8")
         }
     });
-    if let Some(served) = Served::most_held(leaves.iter().map(|(_, served)| served)) {
-        served.set_headers(&mut response);
-    }
-    reply::set_freshness_headers(&mut response, read_point);
-    Ok(response)
+    Ok(guarded.record(Fetched::UpTo(rendered.revision)).answer(response))
 }
 
-/// Returns the caller's view of each leaf, which is a source with no other source below it. Also assigns each source a
-/// view: among those of the leaves at or below it, the one that withholds most of the source's changes.
-fn assign_views(app: &App, ctx: &RequestContext, sources: &mut [SourceNamespace]) -> Vec<(NamespacePath, Served)> {
+/// The sources with no other source below them.
+fn leaves(sources: &[SourceNamespace]) -> impl Iterator<Item = &NamespacePath> {
     let paths = sources.iter().map(|source| &source.namespace);
-    let leaves = paths
-        .clone()
-        .filter(|path| !paths.clone().any(|other| other.is_below(path)));
-    let leaves: Vec<_> = leaves
-        .map(|path| (path.clone(), Served::find(app, ctx, path)))
-        .collect();
+    paths.filter(move |path| !sources.iter().any(|other| other.namespace.is_below(path)))
+}
+
+/// Assigns each source a view: among those of the `leaves` at or below it, the one that withholds most of the source's
+/// changes.
+fn assign_views(app: &App, leaves: &[NamespaceView<'_>], sources: &mut [SourceNamespace]) {
     let namespaces = app.reader.state().namespaces();
     for source in sources {
         let below = leaves
             .iter()
-            .filter(|(leaf, _)| *leaf == source.namespace || leaf.is_below(&source.namespace));
-        let rank = |served: &&Served| (served.is_staged(), served.count_held(&namespaces, &source.namespace));
-        let most_held = below.map(|(_, served)| served).max_by_key(rank);
-        source.served = most_held.cloned().unwrap_or_default();
+            .filter(|leaf| *leaf.namespace == source.namespace || leaf.namespace.is_below(&source.namespace));
+        let rank = |served: &&Served| {
+            (
+                served.is_staged(),
+                served.count_withheld(&namespaces, &source.namespace),
+            )
+        };
+        let withholding_most = below.map(|leaf| &leaf.served).max_by_key(rank);
+        source.served = withholding_most.cloned().unwrap_or_default();
     }
-    leaves
 }
 
 fn parse_request(ctx: &RequestContext) -> Result<Readings, Problem> {
@@ -354,7 +355,9 @@ fn read_sources(gate: &Gate<'_, '_>, sources: Vec<SourceNamespace>) -> Result<Op
             .max(switched_at);
         contents.sources.push((source, keys));
     }
-    Ok(Some(contents))
+    let keys = contents.sources.iter().flat_map(|(_, keys)| keys);
+    let is_too_large = exceeds_view_bytes(keys.map(|key| &key.version));
+    Ok((!is_too_large).then_some(contents))
 }
 
 /// Reads the keys of one source, or returns `None` if they exceed `budget`. If the caller may not read the source, only
@@ -373,7 +376,7 @@ fn read_source_keys(
         return Ok(None);
     }
     let keys = versions.into_iter().map(|version| {
-        let entry = view.entry(&source.namespace, &version.key)?;
+        let entry = view.described_entry(&source.namespace, &version.key)?;
         Ok(SourceKey {
             is_final: entry.is_some_and(|entry| entry.meta.is_final),
             is_visible: source.is_readable || is_effective_in_any(view, views, &version)?,
@@ -416,7 +419,7 @@ fn render(
     target: SpringTarget,
     format: Option<SpringFileFormat>,
     contents: SourceContents,
-    secrets: &Secrets,
+    decryptor: &Decryptor,
 ) -> Result<RenderedView, Problem> {
     let mut layers = Vec::new();
     for (source, rows) in contents.sources {
@@ -430,7 +433,7 @@ fn render(
 
         let mut keys = Vec::new();
         for row in rows {
-            let version = decrypt_version(secrets, row.version)?;
+            let version = decryptor.decrypt(row.version)?;
             keys.extend(version.value.map(|value| LayerKey {
                 name: version.key,
                 value,

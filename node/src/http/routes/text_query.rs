@@ -31,28 +31,6 @@ pub(super) fn find(text: &str, query: &str) -> Option<usize> {
     })
 }
 
-/// Resolves the escapes in the strings and member names of canonical JSON, or returns `None` if there are none. Accepts
-/// any other text too.
-pub(super) fn unescape_json(json: &str) -> Option<String> {
-    let (mut text, mut rest) = (String::new(), json);
-    while let Some((before, after)) = rest.split_once('\\') {
-        let length = if after.starts_with('u') { "u0000".len() } else { 1 };
-        let (escape, tail) = after.split_at_checked(length).unwrap_or(("", after));
-        text.push_str(before);
-        text.extend(match escape.split_at_checked(1) {
-            Some(("b", _)) => Some('\u{8}'),
-            Some(("f", _)) => Some('\u{c}'),
-            Some(("n", _)) => Some('\n'),
-            Some(("r", _)) => Some('\r'),
-            Some(("t", _)) => Some('\t'),
-            Some(("u", digits)) => u32::from_str_radix(digits, 16).ok().and_then(char::from_u32),
-            _ => escape.chars().next(),
-        });
-        rest = tail;
-    }
-    (rest.len() < json.len()).then(|| text + rest)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -70,17 +48,6 @@ mod tests {
             ("cafe", "caf\u{e9}", None),
         ] {
             assert_eq!(find(text, &fold(query)), expected, "{text}");
-        }
-    }
-
-    #[test]
-    fn json_escapes_are_resolved_once() {
-        for (json, expected) in [
-            (r#"{"a\"b":"C:\\new\n\u001b"}"#, Some("{\"a\"b\":\"C:\\new\n\u{1b}\"}")),
-            (r#"{"a":1}"#, None),
-            (r"\ü \u12\", Some("ü u12")),
-        ] {
-            assert_eq!(unescape_json(json).as_deref(), expected, "{json}");
         }
     }
 }

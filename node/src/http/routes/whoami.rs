@@ -6,6 +6,7 @@ use confman_api::problem::Problem;
 use confman_api::whoami::{CredentialKind, RoleView, WhoamiView};
 use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
+use confman_core::namespace::role_end;
 use confman_core::principal::PrincipalKind;
 use confman_core::secret_access::is_granted;
 use http::Response;
@@ -22,17 +23,19 @@ use crate::http::response::reply;
 pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let caller = ctx.authenticated()?;
     let (namespaces, subtrees) = app.readable_subtrees(caller);
-    let roles = subtrees.namespaces(&namespaces).flat_map(|namespace| {
-        roles_in(&namespaces, caller, &namespace.path)
+    let namespaces: &Namespaces = &namespaces;
+    let roles = subtrees.namespaces(namespaces).flat_map(|namespace| {
+        roles_in(namespaces, caller, &namespace.path)
             .into_iter()
             .map(move |role| RoleView {
                 namespace: namespace.path.clone(),
                 role,
+                until: role_end(iter_ancestry(namespaces, &namespace.path), &caller.person, role),
             })
     });
     let login = &caller.login.principal;
     let realm = match login.kind {
-        PrincipalKind::User | PrincipalKind::Group => Some(login.realm.clone()),
+        PrincipalKind::User | PrincipalKind::Group => Some(login.realm.to_string()),
         PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => None,
     };
     let cluster = app.reader.state().cluster();

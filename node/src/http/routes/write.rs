@@ -53,6 +53,16 @@ impl IncomingWrite {
         self.origin.idempotency = None;
         self
     }
+
+    /// Returns whether an earlier write with the same idempotency key has a stored result, which this one gets too.
+    pub(super) fn is_retry(&self, app: &App) -> Result<bool, Problem> {
+        let Some(idempotency) = &self.origin.idempotency else {
+            return Ok(false);
+        };
+        let record = app.reader.state().read(|view| view.idempotency(idempotency.key));
+        let record = record.map_err(|error| storage_problem(&error))?;
+        Ok(record.is_some_and(|record| now() <= record.ends_at))
+    }
 }
 
 /// The result of a write that the state machine accepted.

@@ -1,12 +1,12 @@
 //! Serves HTTP/1 or HTTP/2 on one accepted connection, until it ends, idles or must close.
 
 use std::convert::Infallible;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
-use axum::body::Body;
+use axum::body::{Body, HttpBody as _};
 use confman_api::limits;
 use futures::FutureExt as _;
 use futures::future::Either;
@@ -18,17 +18,17 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
 use tokio_util::sync::CancellationToken;
-use tower::Service as _;
 
 use super::FlowControlWindows;
 use super::connections::Connection;
 use super::direct_response::{send_body, send_response};
+use super::responder::{Client, Responder};
 use super::response_body::{ResponseBody, StreamExecutor};
 use super::takeover::{self, LentSocket, LongLived, Takeover, Waiting};
 use super::write_timeout::WriteTimeout;
+use crate::auth::certificates::CertificateChain;
 use crate::net::linger;
 use crate::net::proxies::TrustedProxies;
-use crate::net::remote::{OverTls, PeerCertificates, RemoteAddress};
 
 /// Size of an HTTP/1 connection's read buffer. Headers that exceed [`limits::HEADER`] but fit in the buffer get a
 /// problem response.
@@ -65,20 +65,20 @@ impl Protocols {
     }
 }
 
-/// The per-connection data that is attached to each request.
+/// What a connection knows about its other end.
 pub(super) struct ClientInfo {
-    pub(super) remote: RemoteAddress,
+    pub(super) remote: IpAddr,
     pub(super) proxies: TrustedProxies,
     pub(super) connection: Connection,
     pub(super) is_tls: bool,
-    pub(super) certificates: Option<PeerCertificates>,
+    pub(super) certificates: Option<CertificateChain>,
     /// How long the connection may stay idle. Does not apply to clients that presented a certificate.
     pub(super) idle_timeout: Duration,
 }
 
 /// What the task of a connection shares with its requests.
 struct Session {
-    router: Router,
+    router: Arc<dyn Responder>,
     client: ClientInfo,
     takeover: Arc<Takeover>,
     stop: CancellationToken,
@@ -87,7 +87,7 @@ struct Session {
 pub(super) fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     stream: S,
     protocols: Arc<Protocols>,
-    router: Router,
+    router: Arc<dyn Responder>,
     client: ClientInfo,
     stop: CancellationToken,
 ) -> impl Future<Output = ()> {
@@ -249,22 +249,25 @@ impl Session {
         request: Request<Incoming>,
         takeover: Option<Arc<Takeover>>,
     ) -> impl Future<Output = Response<ResponseBody>> + use<> {
-        let (client, version) = (&self.client, request.version());
-        let (mut request, unread) = linger::track_unread_body(request.map(Body::new));
-        let in_flight = client.connection.begin_request();
+        let (info, version) = (&self.client, request.version());
+        // Unlike a wrapped body, an empty one needs no allocation.
+        let request = request.map(|body| {
+            if body.is_end_stream() {
+                Body::empty()
+            } else {
+                Body::new(body)
+            }
+        });
+        let (request, unread) = linger::track_unread_body(request);
+        let in_flight = info.connection.begin_request();
+        let client = Client {
+            address: info.proxies.client_address(info.remote, request.headers()),
+            connection: info.connection.clone(),
+            is_tls: info.is_tls,
+            certificates: info.certificates.clone(),
+        };
 
-        let address = client.proxies.client_address(client.remote.0, request.headers());
-        request.extensions_mut().insert(RemoteAddress(address));
-        request.extensions_mut().insert(client.connection.clone());
-        if client.is_tls {
-            request.extensions_mut().insert(OverTls);
-        }
-        if let Some(certificates) = client.certificates.clone() {
-            request.extensions_mut().insert(certificates);
-        }
-
-        self.router.clone().call(request).map(move |response| {
-            let Ok(mut response) = response;
+        self.router.respond(request, client).map(move |mut response| {
             let drain = unread.into_drain();
             let should_close = drain.as_ref().is_some_and(|drain| drain.should_close_connection);
             if version < Version::HTTP_2 && (should_close || in_flight.should_close_connection()) {

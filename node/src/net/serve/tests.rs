@@ -1,13 +1,13 @@
 //! Tests of the public port's TLS handshake, and of the client details attached to requests.
 
-use axum::body::Body;
 use axum::routing::get;
-use http::Request;
+use axum::{Extension, Router};
 use rcgen::{CertificateParams, DnType, KeyPair, SanType};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_rustls::TlsConnector;
 
+use super::responder::Client;
 use super::*;
 use crate::auth::certificates::ClientCa;
 use crate::auth::certificates::tests::{Authority, authority};
@@ -35,7 +35,7 @@ fn listener(socket: TcpListener, tls: Option<Reloadable<ServerConfig>>, router: 
         name: "test",
         socket,
         tls,
-        router,
+        router: Arc::new(router),
         metrics: Metrics::default(),
         limits: ConnectionLimits::default(),
         proxies: TrustedProxies::default(),
@@ -66,11 +66,11 @@ impl PublicPort {
         let tls =
             PublicCertificate::load(dir.path().to_owned(), Arc::clone(&client_ca)).expect("the certificate is good");
         let ca = Arc::clone(&client_ca);
-        let who = move |request: Request<Body>| {
+        let who = move |Extension(client): Extension<Client>| {
             let ca = Arc::clone(&ca);
             async move {
-                match request.extensions().get::<PeerCertificates>() {
-                    Some(PeerCertificates(chain)) => match ca.authenticate(chain, crate::time::now()) {
+                match &client.certificates {
+                    Some(chain) => match ca.authenticate(chain, crate::time::now()) {
                         Ok(verified) => verified.login.principal.to_string(),
                         Err(error) => error.to_string(),
                     },
@@ -147,7 +147,7 @@ async fn public_port_verifies_optional_client_certificates() {
 #[tokio::test]
 async fn ipv4_client_address_is_canonical_and_unforgeable() {
     let (socket, address) = bind(([0, 0, 0, 0], 0).into()).await.expect("a free port");
-    let client = async |head: http::request::Parts| RemoteAddress::from_head(&head).to_string();
+    let client = async |Extension(client): Extension<Client>| client.address.to_string();
     let listener = listener(socket, None, Router::new().route("/", get(client)));
     tokio::spawn(serve(listener, TaskTracker::new(), CancellationToken::new()));
     let mut stream = TcpStream::connect(("127.0.0.1", address.port()))

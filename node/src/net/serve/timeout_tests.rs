@@ -1,5 +1,6 @@
 //! Tests of the idle and stall timeouts, of long-lived responses and long polls, and of responses that precede the request body.
 
+use axum::Router;
 use axum::body::Body;
 use axum::routing::{get, put};
 use futures::{Stream, StreamExt as _, stream};
@@ -12,6 +13,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex};
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
+use super::responder::Client;
 use super::takeover::LongLived;
 use super::*;
 
@@ -39,14 +41,14 @@ fn accept(router: &Router, stop: CancellationToken, timeout: Duration) -> (Duple
     let pool = ConnectionPool::new(ConnectionLimits::default());
     let connection = Connection::new(&pool, Peer { address, is_proxy });
     let client = ClientInfo {
-        remote: RemoteAddress(address),
+        remote: address,
         proxies: TrustedProxies::default(),
         connection: connection.clone(),
         is_tls: false,
         certificates: None,
         idle_timeout: timeout,
     };
-    let router = router.clone();
+    let router = Arc::new(router.clone());
     tokio::spawn(async move {
         let protocols = Arc::new(Protocols::new(timeout, FlowControlWindows::WIDE));
         serve_http(server_side, protocols, router, client, stop).await;
@@ -215,7 +217,7 @@ async fn long_lived_response_outlasts_idle_timeout_until_disconnect() {
 fn long_poll_router(events: &Arc<Semaphore>, ended: &CancellationToken) -> Router {
     let (events, ended) = (Arc::clone(events), ended.clone());
     let poll = async move |head: http::request::Parts| {
-        let _parked = head.extensions.get::<Connection>().map(Connection::park);
+        let _parked = head.extensions.get::<Client>().map(|client| client.connection.park());
         let _ended = ended.drop_guard();
         events.acquire().await.expect("it is open").forget();
         format!("[{}]", head.uri)
@@ -285,7 +287,7 @@ async fn long_poll_responses_are_framed_like_any_other() {
     let events = Arc::new(Semaphore::new(0));
     let awaited = Arc::clone(&events);
     let poll = async move |head: http::request::Parts| {
-        let _parked = head.extensions.get::<Connection>().map(Connection::park);
+        let _parked = head.extensions.get::<Client>().map(|client| client.connection.park());
         awaited.acquire().await.expect("it is open").forget();
         let chunks = stream::iter([b"a".to_vec(), b"b".to_vec()]);
         match head.uri.path() {

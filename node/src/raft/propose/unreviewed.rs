@@ -43,7 +43,7 @@ impl Proposer {
     fn find_unreviewed<'a>(&self, outcome: &'a Outcome) -> Option<&'a RequestId> {
         match outcome {
             Outcome::Request(request) => {
-                let awaits_leader = request.state == RequestState::Approved && request.is_held;
+                let awaits_leader = request.state == RequestState::Approved && request.is_delayed;
                 (awaits_leader && request.is_unreviewed()).then_some(&request.id)
             }
             Outcome::GovernancePending { request_id, .. } => {

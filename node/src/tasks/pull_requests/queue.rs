@@ -163,10 +163,10 @@ fn repository_key(namespace: &ConfigNamespace) -> Option<RepositoryKey> {
 
 #[cfg(test)]
 mod tests {
+    use confman_store_testing::{catch_up, temp_store};
     use confman_testing::git_history::{GitAction, GitWorld, Policy};
 
     use super::*;
-    use crate::tasks::test_store::{catch_up, temp_store};
 
     fn queue(repositories: impl Iterator<Item = (&'static str, u64)>, now: Instant) -> Queue {
         let pending = repositories.enumerate().map(|(index, (forge, repository))| {

@@ -63,15 +63,15 @@ impl WatchPermits {
         limits: WatchLimits,
     ) -> Result<WatchPermit, WatchLimitExceeded> {
         let mut counts = self.0.lock();
-        let held = counts.by_principal.get(principal).copied().unwrap_or(0);
-        if held >= limits.per_principal {
+        let taken = counts.by_principal.get(principal).copied().unwrap_or(0);
+        if taken >= limits.per_principal {
             return Err(WatchLimitExceeded::Principal);
         }
         if counts.total >= limits.total {
             return Err(WatchLimitExceeded::Node);
         }
         counts.total += 1;
-        counts.by_principal.insert(principal.clone(), held + 1);
+        counts.by_principal.insert(principal.clone(), taken + 1);
         Ok(WatchPermit {
             permits: self.clone(),
             principal: principal.clone(),
@@ -87,11 +87,11 @@ impl Drop for WatchPermit {
     fn drop(&mut self) {
         let mut counts = self.permits.0.lock();
         counts.total = counts.total.saturating_sub(1);
-        let Some(held) = counts.by_principal.get_mut(&self.principal) else {
+        let Some(taken) = counts.by_principal.get_mut(&self.principal) else {
             return;
         };
-        *held -= 1;
-        if *held == 0 {
+        *taken -= 1;
+        if *taken == 0 {
             counts.by_principal.remove(&self.principal);
         }
     }
@@ -106,19 +106,19 @@ mod tests {
         let permits = WatchPermits::default();
         let take =
             |number: usize| permits.try_acquire(&Principal::api_key(&format!("key-{number}")), WatchLimits::default());
-        let mut held: Vec<_> = (0..limits::WATCHES_PER_PRINCIPAL.value)
+        let mut taken: Vec<_> = (0..limits::WATCHES_PER_PRINCIPAL.value)
             .map(|_| take(0).expect("a permit"))
             .collect();
         assert_eq!(take(0).err(), Some(WatchLimitExceeded::Principal));
-        held.push(take(1).expect("another principal gets a permit"));
+        taken.push(take(1).expect("another principal gets a permit"));
         let mut number = 2;
         while let Ok(permit) = take(number) {
-            held.push(permit);
+            taken.push(permit);
             number += 1;
         }
         assert_eq!(permits.in_use(), limits::WATCHES.value);
         assert_eq!(take(number).err(), Some(WatchLimitExceeded::Node));
-        held.clear();
+        taken.clear();
         assert_eq!(permits.in_use(), 0);
         assert!(take(0).is_ok(), "dropped permits are released");
     }

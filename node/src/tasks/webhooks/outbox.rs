@@ -20,7 +20,7 @@ use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrde
 use confman_validate::changes;
 use tokio::sync::watch;
 
-use super::payload::{EventDetails, RolloutEnd};
+use super::payload::{ChangeLine, EventDetails, RolloutEnd};
 use super::scheduler::{TargetId, target_id};
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::raft::read::Reader;
@@ -253,7 +253,7 @@ fn summarise_changes(
     gate: &Gate<'_, '_>,
     request: &PublishRequest,
     event: &AuditEvent,
-) -> Result<Vec<String>, ReadError> {
+) -> Result<Vec<ChangeLine>, ReadError> {
     // The message about an undo or expiry shows the reverse diff, from the request's values to the restored ones.
     let is_undo = request.undone.as_ref().is_some_and(|it| it.position == event.position);
     let covered = keys_undone_beneath(gate, event.position.index)?;
@@ -271,7 +271,10 @@ fn summarise_changes(
         } else {
             ""
         };
-        Ok(format!("{}: {summary}{note}", change.key))
+        Ok(ChangeLine {
+            key: change.key.to_string(),
+            summary: format!("{summary}{note}"),
+        })
     });
     lines.collect()
 }

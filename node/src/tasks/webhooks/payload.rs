@@ -58,6 +58,14 @@ impl RolloutEnd {
     }
 }
 
+/// The change of one key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ChangeLine {
+    pub key: String,
+    /// Such as `OLD → NEW`.
+    pub summary: String,
+}
+
 /// The details of one event, from which each payload format is rendered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct EventDetails {
@@ -85,8 +93,8 @@ pub(crate) struct EventDetails {
     pub cause: Option<String>,
     /// The requester's reason, for chat messages. It may quote a value, so only targets that receive values get it.
     pub reason: Option<String>,
-    /// `KEY: OLD → NEW` for the request's first keys, if the target is configured to receive values.
-    pub changes: Vec<String>,
+    /// The request's first keys, if the target is configured to receive values.
+    pub changes: Vec<ChangeLine>,
     /// The pull request that was approved, or all those behind a published request, oldest first.
     pub pull_requests: Vec<PullRequestRecord>,
     /// How a rollout has ended, if that is the event.
@@ -116,7 +124,7 @@ impl EventDetails {
         let is_activation = options.standby.is_some() && event == WebhookEvent::Published;
         let is_by_operator = workflow.is_some() && audit_event.actor.principal == Principal::operator();
         let is_automatic = !is_comment && (is_by_operator || is_by_leader || is_activation);
-        // The text after the colon is the reviewer's own comment.
+        // The text after the colon is the reviewer's own comment. The stored event has both in one field.
         let cause = audit_event.comment.as_deref().filter(|_| is_automatic);
         let cause = cause.and_then(|it| if is_activation { it.split(": ").next() } else { Some(it) });
 
@@ -281,9 +289,8 @@ impl EventDetails {
 }
 
 /// Prepares `KEY: OLD → NEW` for a chat message, with slashes in the key and the values as they are.
-fn describe_change(change: &str) -> String {
-    let (key, values) = change.split_at(change.find(": ").unwrap_or(change.len()));
-    sanitize(&format!("{}{values}", to_shown(key)))
+fn describe_change(change: &ChangeLine) -> String {
+    sanitize(&format!("{}: {}", to_shown(&change.key), change.summary))
 }
 
 fn approvers(pull: &PullRequestRecord) -> Vec<String> {
@@ -308,20 +315,20 @@ fn is_plain_https_url(url: &str) -> bool {
     url.starts_with("https://") && url.bytes().all(is_plain)
 }
 
-/// Parses `--console-url` into an origin. A trailing `/ui/` is allowed.
-pub(crate) fn parse_console_origin(text: &str) -> Result<String, &'static str> {
-    let origin = text.trim_end_matches('/');
-    let origin = origin
+/// Parses `--console-url` into an origin with an optional path prefix. A trailing `/ui/` is allowed.
+///
+/// A node must start with every `consoleUrl` that a `ConfmanCluster` can store, and the `url` crate refuses some.
+pub(crate) fn parse_console_url(text: &str) -> Result<String, &'static str> {
+    let url = text.trim_end_matches('/');
+    let url = url
         .strip_suffix("/ui")
         .filter(|rest| !rest.ends_with('/'))
-        .unwrap_or(origin);
-    let host = origin
-        .strip_prefix("https://")
-        .or_else(|| origin.strip_prefix("http://"));
-    let is_host = |byte: u8| byte.is_ascii_alphanumeric() || b".-:".contains(&byte);
-    host.filter(|host| !host.is_empty() && host.bytes().all(is_host))
-        .map(|_| origin.to_owned())
-        .ok_or("expected a URL without a path, such as https://confman.example.com")
+        .unwrap_or(url);
+    let rest = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://"));
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~:/".contains(&byte);
+    rest.filter(|rest| !rest.is_empty() && !rest.starts_with('/') && rest.bytes().all(is_plain))
+        .map(|_| url.to_owned())
+        .ok_or("expected a URL such as https://confman.example.com or https://example.com/confman")
 }
 
 /// Truncates `text` to [`MAX_FIELD_CHARS`] and replaces control, invisible and bidirectional characters.
@@ -405,7 +412,7 @@ mod tests {
 
     #[test]
     fn chat_messages_link_to_request() {
-        let console = parse_console_origin("https://confman.example/ui/").expect("an origin");
+        let console = parse_console_url("https://confman.example/ui/").expect("an origin");
         let linked = |format| -> Value {
             serde_json::from_slice(&facts("user:ada").render(format, Some(&console))).expect("JSON")
         };
@@ -417,8 +424,15 @@ mod tests {
             linked(WebhookFormat::Teams)["attachments"][0]["content"]["actions"][0]["url"],
             "https://confman.example/ui/requests/r1"
         );
-        for bad in ["confman.example", "https://a/b", "https://a|b", "https://"] {
-            assert!(parse_console_origin(bad).is_err(), "{bad}");
+        assert_eq!(parse_console_url("https://a/b/ui/").as_deref(), Ok("https://a/b"));
+        for bad in [
+            "confman.example",
+            "https://a/b?c",
+            "https:///b",
+            "https://a|b",
+            "https://",
+        ] {
+            assert!(parse_console_url(bad).is_err(), "{bad}");
         }
     }
 
@@ -441,10 +455,13 @@ mod tests {
     fn nested_key_has_slashes_only_in_chat_messages() {
         let mut details = facts("user:ada");
         details.key = Some("db¦url".to_owned());
-        details.changes = vec!["db¦url: 1 → 2".to_owned()];
+        details.changes = vec![ChangeLine {
+            key: "db¦url".to_owned(),
+            summary: "1 → 2".to_owned(),
+        }];
         assert!(text(&details, WebhookFormat::Slack).contains("Key: db/url"));
         assert!(!text(&details, WebhookFormat::Teams).contains('¦'));
-        assert!(text(&details, WebhookFormat::Generic).contains("db¦url"));
+        assert!(text(&details, WebhookFormat::Generic).contains("db¦url: 1 → 2"));
     }
 
     #[test]

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 
 use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
 use confman_core::ids::{NamespacePath, Timestamp};
+use confman_core::inherited::InheritedEvents;
+use confman_core::snapshot::{NamespaceMap, descendant_namespaces};
 use confman_core::state::Change;
 use confman_store::StateReader;
 use parking_lot::Mutex;
@@ -15,9 +17,16 @@ use super::register::{IntGauge, RegistryBuilder};
 
 const LABEL: &str = "team_namespace";
 const MAX_NAMESPACES: usize = 1_000;
+/// Most subtrees to remember between two scrapes, for all inherited changes together.
+const MAX_SUBTREES: usize = 20_000;
+
+/// Whether an inherited change has reached each subtree. The first is its source, and the nearest decides.
+type Reach = BTreeMap<NamespacePath, bool>;
 
 pub(super) struct ChangeMetrics {
     changed_at: Mutex<BTreeMap<NamespacePath, Timestamp>>,
+    /// The inherited changes since the last scrape, which finds their descendants so that apply need not.
+    inherited: Mutex<BTreeMap<Reach, Timestamp>>,
     last_change: Family<[(&'static str, String); 1], IntGauge>,
 }
 
@@ -25,6 +34,7 @@ impl ChangeMetrics {
     pub(super) fn new(builder: &mut RegistryBuilder) -> Self {
         Self {
             changed_at: Mutex::default(),
+            inherited: Mutex::default(),
             last_change: builder.dynamic_gauge(
                 "last_change_timestamp_seconds",
                 LABEL,
@@ -48,7 +58,38 @@ impl ChangeMetrics {
         changed_at.insert(path.clone(), time);
     }
 
+    fn record_inherited(&self, record: &InheritedEvents, time: Timestamp) {
+        let reach = record
+            .subtrees
+            .iter()
+            .map(|(path, runs)| (path.clone(), !runs.is_empty()));
+        let mut inherited = self.inherited.lock();
+        if inherited.len() >= MAX_NAMESPACES || inherited.keys().map(Reach::len).sum::<usize>() > MAX_SUBTREES {
+            let mut entries: Vec<_> = std::mem::take(&mut *inherited).into_iter().collect();
+            entries.sort_by_key(|(_, time)| *time);
+            let older = entries.len().div_ceil(2);
+            inherited.extend(entries.into_iter().skip(older));
+        }
+        inherited.insert(reach.collect(), time);
+    }
+
+    /// Records each inherited change for the descendants that it has reached.
+    fn resolve_inherited(&self, namespaces: &NamespaceMap) {
+        let inherited = std::mem::take(&mut *self.inherited.lock());
+        for (reach, time) in inherited {
+            let Some(source) = reach.keys().next() else { continue };
+            for (path, namespace) in descendant_namespaces(namespaces, source) {
+                let nearest = path.self_and_ancestor_strs().find_map(|above| reach.get(above));
+                let is_newest = || self.changed_at.lock().get(path).is_none_or(|known| *known < time);
+                if nearest == Some(&true) && namespace.created_at <= time && is_newest() {
+                    self.record(path, time);
+                }
+            }
+        }
+    }
+
     pub(super) fn sample(&self, state: &StateReader) {
+        self.resolve_inherited(&state.namespaces());
         let changed_at = self.changed_at.lock().clone();
         self.last_change.clear();
         for (path, time) in changed_at {
@@ -72,6 +113,10 @@ impl super::Metrics {
                 if affects_applications(event) {
                     self.inner.changes.record(&event.resource.namespace, event.time);
                 }
+            } else if let Change::PutInheritedEvents(record) = change
+                && let Some(time) = time
+            {
+                self.inner.changes.record_inherited(record, time);
             } else if let Change::ListInheritedEvent { namespace, .. } | Change::ListInheritedRun { namespace, .. } =
                 change
                 && let Some(time) = time
@@ -100,9 +145,33 @@ fn affects_applications(event: &AuditEvent) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use confman_testing::builders::path;
+    use std::sync::Arc;
+
+    use confman_testing::builders::{governance, path, stored_namespace};
 
     use super::*;
+
+    #[test]
+    fn inherited_change_counts_for_the_descendants_that_it_reaches() {
+        let metrics = ChangeMetrics::new(&mut RegistryBuilder::default());
+        let record = InheritedEvents {
+            index: 1,
+            number: 0,
+            source: path("/a"),
+            subtrees: [(path("/a"), Vec::from([0..=1, 3..=3])), (path("/a/own"), Vec::new())].into(),
+        };
+        metrics.record_inherited(&record, Timestamp::from_millis(5));
+
+        let stored = |at: &str| (path(at), Arc::new(stored_namespace(path(at), governance(&[]))));
+        metrics.resolve_inherited(
+            &["/a", "/a/b", "/a/own", "/a/own/c", "/d"]
+                .into_iter()
+                .map(stored)
+                .collect(),
+        );
+        let changed: Vec<_> = metrics.changed_at.lock().keys().cloned().collect();
+        assert_eq!(changed, [path("/a/b")]);
+    }
 
     #[test]
     fn only_namespaces_that_changed_last_are_kept() {

@@ -18,7 +18,7 @@ const LATENCY_BUCKETS: [f64; 16] = [
 
 pub(crate) type IntGauge = Gauge<i64, AtomicI64>;
 pub(crate) type DurationGauge = Gauge<f64, AtomicU64>;
-type Labels<const N: usize> = [(&'static str, &'static str); N];
+pub(super) type Labels<const N: usize> = [(&'static str, &'static str); N];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MetricDescription {
@@ -141,7 +141,7 @@ impl RegistryBuilder {
         name: &str,
         label: &'static str,
         help: &'static str,
-    ) -> Family<[(&'static str, String); 1], Counter> {
+    ) -> Family<Labels<1>, Counter> {
         self.describe(&format!("{name}_total"), "counter", &[label], help);
         let family = Family::default();
         self.registry.register(name, help, family.clone());

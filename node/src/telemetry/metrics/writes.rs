@@ -1,6 +1,5 @@
 //! Write path metrics: proposal results, rejection reasons and the latency of each stage.
 
-use std::fmt::{self, Write as _};
 use std::time::Duration;
 
 use confman_api::limits;
@@ -11,9 +10,8 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
 
-use super::register::{CounterVec, HistogramVec, IntGauge, RegistryBuilder, set};
+use super::register::{CounterVec, HistogramVec, IntGauge, Labels, RegistryBuilder, set};
 
-const MAX_LABEL_BYTES: usize = 64;
 const NO_LEADER: &str = "no-leader";
 const OVERLOADED: &str = "overloaded";
 const STORAGE_FULL: &str = "storage-full";
@@ -24,13 +22,13 @@ const FAULT_CAUSES: [&str; 5] = [NO_LEADER, OVERLOADED, STORAGE_FULL, UNAUTHORIZ
 pub(super) struct WriteMetrics {
     proposals: CounterVec<2>,
     faults: CounterVec<1>,
-    rejections: Family<[(&'static str, String); 1], Counter>,
+    rejections: Family<Labels<1>, Counter>,
     propose_duration: HistogramVec<1>,
     forward_duration: Histogram,
     commit_duration: Histogram,
     apply_duration: HistogramVec<1>,
     apply_batch_duration: Histogram,
-    audit_events: Family<[(&'static str, String); 1], Counter>,
+    audit_events: Family<Labels<1>, Counter>,
     in_flight: IntGauge,
     limit: IntGauge,
 }
@@ -109,7 +107,7 @@ impl super::Metrics {
                 verdict: Err(rejection),
                 ..
             }) => {
-                let name = variant_name(rejection);
+                let name: &'static str = rejection.into();
                 self.inner.writes.rejections.get_or_create(&[("rejection", name)]).inc();
                 "refused"
             }
@@ -141,7 +139,7 @@ impl super::Metrics {
     }
 
     pub(crate) fn record_audit_event(&self, action: AuditAction) {
-        let labels = [("action", variant_name(&action))];
+        let labels: Labels<1> = [("action", action.into())];
         self.inner.writes.audit_events.get_or_create(&labels).inc();
     }
 }
@@ -157,43 +155,5 @@ fn cause_label(error: &ProposeError) -> &'static str {
         ProposeError::StorageFull => STORAGE_FULL,
         ProposeError::Unauthorized(_) => UNAUTHORIZED,
         ProposeError::OutcomeUnknown(_) => OUTCOME_UNKNOWN,
-    }
-}
-
-/// Captures the leading identifier of `Debug` output, then aborts formatting with an error.
-struct VariantNameWriter(String);
-
-impl fmt::Write for VariantNameWriter {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        let length = text.bytes().take_while(u8::is_ascii_alphanumeric).count();
-        let remaining = MAX_LABEL_BYTES.saturating_sub(self.0.len());
-        self.0.push_str(&text[..length.min(remaining)]);
-        if length < text.len() { Err(fmt::Error) } else { Ok(()) }
-    }
-}
-
-/// Returns the enum variant's name without its fields, which keeps label cardinality bounded.
-fn variant_name(value: &impl fmt::Debug) -> String {
-    let mut name = VariantNameWriter(String::new());
-    // The error is expected: it stops formatting after the name.
-    let _ = write!(name, "{value:?}");
-    name.0
-}
-
-#[cfg(test)]
-mod tests {
-    use confman_core::outcome::Rejection;
-
-    use super::*;
-
-    #[test]
-    fn variant_name_omits_fields() {
-        let rejection = Rejection::InvalidField {
-            field: "secret".to_owned(),
-            detail: "hunter2".to_owned(),
-        };
-        assert_eq!(variant_name(&rejection), "InvalidField");
-        assert_eq!(variant_name(&Rejection::StampReplayed), "StampReplayed");
-        assert_eq!(variant_name(&AuditAction::ConfigPublished), "ConfigPublished");
     }
 }

@@ -258,6 +258,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::CompareValues
         | RouteId::ManagedKeys
         | RouteId::RecordManagedKeys
+        | RouteId::RecordManualChange
         | RouteId::Projection
         | RouteId::Publications
         | RouteId::RolloutState

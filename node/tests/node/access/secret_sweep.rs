@@ -126,7 +126,7 @@ pub(crate) async fn new_cluster() -> (Cluster, DevUsers) {
 /// Opens the smaller volume recorded from 0.9.0. It stays at cluster version 9 during the rollback window of an hour.
 pub(crate) async fn cluster_at_version_9() -> (Cluster, DevUsers) {
     let mut cluster = prepare_node("00000000-0000-4000-8000-000000075f58");
-    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata/0.9.0/data.tar.gz");
+    let archive = "../e2e/testdata/0.9.0/data.tar.gz";
     let unpacked = Command::new("tar")
         .args(["-xzf", archive, "-C"])
         .arg(cluster.path(""))

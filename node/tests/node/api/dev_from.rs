@@ -57,8 +57,9 @@ fn read(files: &[(&str, &str)], arguments: &str, path: &str) -> Value {
 
 #[test]
 fn serves_the_example_with_inheritance() {
-    let arguments = concat!("--from ", env!("CARGO_MANIFEST_DIR"), "/../manifests/example");
-    let values = read(&[("unused", "")], arguments, "/environments/prod/us-east/api-gateway");
+    let example = std::fs::canonicalize("../manifests/example").expect("the example");
+    let arguments = format!("--from {}", example.display());
+    let values = read(&[("unused", "")], &arguments, "/environments/prod/us-east/api-gateway");
     assert_eq!(values, json!({"rate-limit": 1000, "timeout-ms": 5000}));
 }
 

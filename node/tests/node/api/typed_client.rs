@@ -320,6 +320,27 @@ async fn typed_client_supports_application_operations() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn namespaces_of_one_subtree_are_listed_in_pages() {
+    let dev = DevClients::start();
+    for name in ["/shop", "/shop-eu", "/shop/cart", "/tools"] {
+        create(&dev.app, &path(name), None).await;
+    }
+
+    let (shop, mut paths) = (path("/shop"), Vec::new());
+    let mut next = Some(Paging {
+        limit: Some(1),
+        cursor: None,
+    });
+    while let Some(paging) = next {
+        let page = dev.app.list_namespaces_within(&shop, &paging).await.expect("a page");
+        next = page.next_page();
+        paths.extend(page.items.into_iter().map(|item| item.path));
+    }
+    assert_eq!(paths, [shop, path("/shop/cart")]);
+    dev.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn typed_client_supports_cluster_administration() {
     let dev = DevClients::start();
     let DevClients { app, ada, bob, .. } = &dev;

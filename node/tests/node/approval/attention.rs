@@ -60,3 +60,15 @@ async fn rejection_and_conflict_wait_until_author_acts() {
     tree.decide("eve", &again, "withdraw").await.assert_status(200);
     assert_eq!(kinds(&tree).await, json!([]));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undo_by_someone_else_waits_for_the_author() {
+    let tree = Tree::parent(json!({"workflow": {"minApprovers": 1}})).await;
+    for (key, name, expected) in [("a", "eve", json!([])), ("b", "pam", json!(["undone"]))] {
+        let body = json!({"key": key, "value": 1, "undoWindow": "1h"});
+        let request = tree.submit_and_approve(&tree.parent, body).await;
+        tree.decide(name, &request, "undo").await.assert_status(200);
+        assert_eq!(kinds(&tree).await, expected, "{name}");
+    }
+    assert_eq!(attention(&tree).await[0]["by"], "user:corp/pam");
+}

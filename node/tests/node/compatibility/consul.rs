@@ -48,7 +48,7 @@ async fn folder_lists_effective_keys_and_refuses_writes() {
     get("apps/web/eu/limit?index=1&wait=5").await.assert_field("wait");
     let write = kv(&tree, Method::PUT, "apps/web/eu/limit").await;
     write.assert_problem(ProblemType::MethodNotAllowed);
-    write.assert_contains("publish-requests");
+    write.assert_contains("publish request");
 }
 
 #[tokio::test(flavor = "multi_thread")]

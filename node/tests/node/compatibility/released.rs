@@ -34,7 +34,7 @@ use crate::observability::metrics::scrape;
 use crate::replication::membership::status;
 use crate::storage::recovery::{assert_audit_chain_valid, file_url, new_cluster, output_text, run_node_command, start};
 
-const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata");
+const TESTDATA: &str = "../e2e/testdata";
 const CLUSTER_ID: &str = "00000000-0000-4000-8000-000000075f58";
 
 /// A line of `e2e/testdata/releases.txt`.
@@ -63,7 +63,7 @@ impl Release {
     }
 }
 
-/// Returns the binary in `CONFMAN_RELEASED`, built by `e2e/scripts/released`, and its release.
+/// Returns the binary in `CONFMAN_RELEASED`, built by `e2e/suites/released`, and its release.
 pub(crate) fn released_node() -> (PathBuf, Release) {
     let directory = std::env::var_os("CONFMAN_RELEASED").expect("CONFMAN_RELEASED is set");
     let node = Path::new(&directory).join("confman-node");
@@ -178,8 +178,25 @@ fn assert_contains(found: &Value, recorded: &Value, at: &str) {
                 if was_refused_as_machine && found.get(name).is_none_or(|now| now["code"] == "selfApproval") {
                     continue;
                 }
+                // Releases up to 0.9 masked the diff from an erased version as a secret's. Now its old side is unknown.
+                if name == "diff" && value["masked"] == true && !found.contains_key(name) {
+                    continue;
+                }
                 assert!(found.contains_key(name), "{at}: {name} is missing from {found:?}");
-                assert_contains(&found[name], value, &format!("{at} .{name}"));
+                let mut value = value.clone();
+                // Releases up to 0.9 worded the last step of a rollout otherwise.
+                if let (Some(text), "message") = (value.as_str(), name.as_str())
+                    && let Some(changes) = text.strip_prefix("delivered ")
+                {
+                    value = json!(format!("every reader can now get {changes}"));
+                }
+                // Releases up to 0.9 also listed the users of another realm, who cannot approve.
+                if let (Value::Array(subjects), "eligibleApprovers") = (&mut value, name.as_str()) {
+                    let is_of_dev = |subject: &Value| subject.as_str().is_some_and(|it| it.starts_with("user:dev/"));
+                    let now = found[name].as_array().expect("a list");
+                    subjects.retain(|subject| now.iter().any(|listed| is_of_dev(listed) == is_of_dev(subject)));
+                }
+                assert_contains(&found[name], &value, &format!("{at} .{name}"));
             }
         }
         (Value::Array(found), Value::Array(recorded)) if found.len() == recorded.len() => {

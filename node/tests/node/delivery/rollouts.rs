@@ -2,6 +2,7 @@
 
 mod decisions;
 mod delivery;
+mod dry_runs;
 mod folders;
 mod histories;
 mod joined;

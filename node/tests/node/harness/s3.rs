@@ -8,7 +8,7 @@ use confman_launcher::wait::eventually;
 use tempfile::TempDir;
 
 /// Installs the server and, if given arguments, runs it.
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/s3-server");
+const SCRIPT: &str = "../e2e/suites/s3-server";
 pub(crate) const ACCESS_KEY_ID: &str = "confman-test";
 pub(crate) const SECRET_ACCESS_KEY: &str = "not-much-of-a-secret";
 

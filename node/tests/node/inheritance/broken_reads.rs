@@ -32,11 +32,11 @@ async fn working_reads(tree: &Tree, namespaces: &[String]) -> BTreeSet<Read> {
     working
 }
 
-/// Whether the diff of `request` shows a value that goes away, or a warning names the URL of `read`.
-fn announces(request: &Value, (route, namespace, key): &Read) -> bool {
+/// Whether the diff of `request` shows a value that goes away, or a warning names the path of `read`.
+fn announces(request: &Value, (_, namespace, key): &Read) -> bool {
     let mut entries = request["review"]["diff"]["entries"].as_array().into_iter().flatten();
-    let url = format!("/api/v1/{route}{namespace}/{key}");
-    entries.any(|entry| entry["op"] == "remove") || request["warnings"].to_string().contains(&url)
+    let path = format!("{namespace}/{key}");
+    entries.any(|entry| entry["op"] == "remove") || request["warnings"].to_string().contains(&path)
 }
 
 /// Returns the number of reads that broke.

@@ -103,3 +103,24 @@ async fn plain_view_with_a_secret_is_not_stored() {
     assert_eq!(view.json(), json!({"password": "hunter2"}));
     assert_eq!(view.header("cache-control"), "no-store");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn last_value_may_not_exceed_the_limit_of_a_whole_view() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    let (client, child) = (tree.user("pat"), &tree.child);
+    let urls = [
+        format!("/api/v1/effective{child}?plain=true"),
+        format!("/v1/kv{child}/?recurse"),
+        format!("/spring/-{child}"),
+    ];
+    for (keys, status) in [(0..4, 200), (4..5, 406)] {
+        for number in keys {
+            let (key, value) = (format!("k{number}"), json!("x".repeat(900_000)));
+            tree.write(child, &key, value).await.assert_status(200);
+        }
+        for url in &urls {
+            client.get_from_root(url).await.assert_status(status);
+        }
+    }
+    client.get(&format!("/effective{child}")).await.assert_status(200);
+}

@@ -84,6 +84,10 @@ impl Tree {
         self.node.0.api(self.cluster(), name)
     }
 
+    pub(crate) fn token(&self, name: &str) -> String {
+        self.node.0.token(json!({"sub": name}))
+    }
+
     pub(crate) async fn create(&self, path: &str, governance: Value) -> HttpResponse {
         let body = json!({"governance": governance});
         self.user("ada").put(&format!("/namespaces{path}"), body).await

@@ -195,7 +195,7 @@ const TABLE_BEGIN_MARKER: &str = "<!-- metrics: generated from node/src/telemetr
 const TABLE_END_MARKER: &str = "\n<!-- end of metrics -->\n";
 
 fn docs_path(file: &str) -> std::path::PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(file)
+    Path::new("../docs").join(file)
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use confman_api::cluster::{ClusterStatusView, MembershipBody, MembershipState, MembershipView, TransferBody};
 use confman_api::internal::MemberRole;
 use confman_api::problem::ProblemType;
-use confman_launcher::wait::{DEADLINE, ensure, eventually};
+use confman_launcher::wait::{DEADLINE, ensure, eventually, poll};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
@@ -244,26 +244,43 @@ async fn removed_member_cannot_rejoin_from_pre_join_volume() {
     join(&mut cluster, 0, 1).await;
 }
 
+/// Asks a `leader` without a quorum to add `spare`, and returns whether that node soon has log entries.
+async fn begin_to_join(cluster: &Cluster, leader: u8, spare: u8) -> bool {
+    // Use the operator's route, since the admin API would check for a quorum first.
+    let (node_client, add) = (cluster.operator_client(leader), Some(cluster.peer_address(spare)));
+    let add = MembershipBody { add, remove: None };
+    let uncommitted = tokio::spawn(async move { node_client.change_membership(&add).await.is_ok() });
+    let has_entries = async || ensure(cluster.status(spare).await.is_ok_and(|it| it.last_log_index > 0), ());
+    let has_begun = poll(Duration::from_secs(10), has_entries).await.is_ok();
+    uncommitted.abort();
+    has_begun
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn node_rejoins_after_first_join_lost_quorum() {
     let mut cluster = start_admin_cluster(Settings::nodes(3).fast_elections().with_spares(1)).await;
-    let leader = cluster.leader().await;
     cluster.start_node(3);
     eventually("the spare node answers", async || cluster.status(3).await).await;
-    let followers = [(leader + 1) % 3, (leader + 2) % 3];
-    for node in followers {
-        cluster.kill(node);
-    }
-    // Use the operator's route, since the admin API would check for a quorum first.
-    let (node_client, add) = (cluster.operator_client(leader), Some(cluster.peer_address(3)));
-    let add = MembershipBody { add, remove: None };
-    let uncommitted = tokio::spawn(async move { node_client.change_membership(&add).await.is_ok() });
-    eventually("the spare node has log entries", async || {
-        let status = cluster.status(3).await.map_err(|error| error.to_string())?;
-        (status.last_log_index > 0).then_some(()).ok_or(format!("{status:?}"))
-    })
-    .await;
-    uncommitted.abort();
+    let started = Instant::now();
+    let (leader, followers) = loop {
+        let leader = cluster.leader().await;
+        let followers = [(leader + 1) % 3, (leader + 2) % 3];
+        for node in followers {
+            cluster.kill(node);
+        }
+        if begin_to_join(&cluster, leader, 3).await {
+            break (leader, followers);
+        }
+
+        // The leader's lease ended first, so it appended nothing.
+        assert!(started.elapsed() < DEADLINE, "the spare node gets no log entries");
+        for node in followers {
+            cluster.start_node(node);
+        }
+        for node in followers {
+            cluster.wait_ready(node).await;
+        }
+    };
     cluster.kill(leader);
     for node in followers {
         cluster.start_node(node);

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::api::writing::DevNode;
 use crate::delivery::permanent_values::{expiring, publish_failed};
 use crate::inheritance::tree::{Tree, assert_rejected, assert_violates, changes, encrypted, schema, warnings};
 
@@ -155,4 +156,36 @@ async fn schema_checks_settings_as_spring_reads_them() {
     }
     let good = json!({"application.yml": "server.port: 80\ndb.password: ${DB_PASSWORD}\n"});
     tree.publish(&tree.child, good).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn parsed_text_takes_the_type_of_the_live_value_or_the_schema() {
+    let dev = DevNode::start().await;
+    let keys = json!({
+        "level": {"enum": [1, 2]},
+        "limit": {"maximum": 10},
+        "name": {"maxLength": 2},
+        "port": {"anyOf": [{"type": "integer"}, {"const": "auto"}]},
+        "ref": {"x-confman-secret-ref": true},
+    });
+    let rules = json!({"properties": keys, "patternProperties": {"^use-": {"type": "boolean"}}});
+    let governance = json!({"workflow": {"requireApproval": false}, "schema": {"inline": rules.to_string()}});
+    dev.create_namespace("/app", governance).await;
+    let written = dev.api.put("/config/app/limit", 1).await;
+    assert_eq!(written.json()["version"], 1);
+
+    let parse = dev
+        .api
+        .request(reqwest::Method::POST, "/parse?fileName=a.properties&namespace=/app");
+    let file = "level=2\nlimit=50\nname=123\nport=80\nref=env://A\nuse-cache=True\n";
+    let expected = json!([
+        {"key": "level", "operation": "Put", "value": 2},
+        {"key": "limit", "operation": "Put", "value": 50},
+        {"key": "name", "operation": "Put", "text": "123"},
+        {"key": "port", "operation": "Put", "value": 80},
+        {"key": "ref", "operation": "Put", "secretRef": "env://A"},
+        {"key": "use-cache", "operation": "Put", "value": true},
+    ]);
+    let parsed = parse.body("application/octet-stream", file).await.json();
+    assert_eq!(parsed["changes"], expected);
 }

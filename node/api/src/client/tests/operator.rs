@@ -59,6 +59,12 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
             let command = serde_json::from_value(serde_json::json!({"record": record, "replaces": []}));
             drop(client.record_managed_keys(&command.expect("a command")).await);
         }
+        RouteId::RecordManualChange => {
+            let change = serde_json::json!({"kubernetesNamespace": "shop", "owner": "shop", "configMap": "web",
+                "action": "paused", "seenAt": "2026-03-01T12:00:00.000Z", "keys": []});
+            let command = serde_json::from_value(change);
+            drop(client.record_manual_change(&command.expect("a command")).await);
+        }
         RouteId::Projection => {
             let query = ProjectionQuery {
                 namespace: sample_key().0,

@@ -237,6 +237,10 @@ fn opaque_object(member: &str) -> Value {
         "governance" => json!({"stampKey": {"keyId": "k", "publicKey": "AAAA", "notAfter": TIME}}),
         "live" | "violations" => json!({"pointer": "", "keyword": "type", "message": "a"}),
         "managedBy" => json!({"kubernetesNamespace": "a", "name": "a", "uid": "a"}),
+        "namespaces" => json!({
+            "path": "/a", "keys": ["a"], "drafts": [], "requests": [], "roles": {}, "temporaryRoles": [], "webhooks": [],
+            "hasSchema": true, "hasUnfinishedRollout": true, "contentRevision": 1, "rulesDigest": Digest::of(b"a"),
+        }),
         "rejection" => json!({"requestNotPending": {"state": "Published"}}),
         "targets" => json!({"kind": "event", "id": "a"}),
         "terms" => json!({"undoWindow": "1h"}),
@@ -261,12 +265,12 @@ fn string(schema: &Value, owner: &str, member: &str) -> Value {
         "publicKey" => "AAAA",
         "address" | "addresses" | "ip" => "127.0.0.1",
         "url" => "https://example.com/a",
-        "inheritedBy" | "inheritsFrom" | "namespace" | "namespaces" | "path" => "/a",
+        "inheritedBy" | "inheritsFrom" | "namespace" | "namespaces" | "path" | "rollouts" => "/a",
         "revisedBy" => "pr-1",
         "approver" | "authorsNeedingReview" | "clusterOwner" => "user:bob",
         "actor" | "admin" | "approvalsCounted" | "approvers" | "author" | "by" | "contributors" | "editor"
         | "eligibleApprovers" | "groups" | "login" | "principal" | "publisher" | "readers" | "secretReader"
-        | "subjects" | "viewer" => "user:ada",
+        | "subject" | "subjects" | "viewer" => "user:ada",
         _ if member.ends_with("By") => "user:ada",
         _ => "a",
     };

@@ -16,12 +16,12 @@ use confman_core::request_names::RequestNames as _;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
+use confman_views::delivery;
+use confman_views::page_history::PageHistory;
+use confman_views::request_names::ReadableNames;
 
 use crate::auth::access::{inheritance_layers, lineage};
-use crate::http::request_names::ReadableNames;
 use crate::http::routes::audit::values::{LoadError, PUBLISHING_ACTIONS, ValueLoader};
-use crate::http::routes::delivery;
-use crate::http::routes::page_history::PageHistory;
 use crate::http::routes::scan::Scan;
 use crate::time::now;
 
@@ -230,7 +230,11 @@ pub(super) fn describe_key(
 
     // One value of a secret hints at the others, even if no schema marks the key any more.
     let secret = Some(OmissionReason::Secret);
-    if sides.iter().flatten().any(|side| side.omitted == secret)
+    let mut has_secret = false;
+    for side in sides.iter().flatten().filter(|side| side.omitted == secret) {
+        has_secret |= !(side.erased && values.is_only_erased(&side.namespace, key, side.version)?);
+    }
+    if has_secret
         || (replaced
             && scan
                 .view

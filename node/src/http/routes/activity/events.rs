@@ -48,9 +48,11 @@ impl<'a, 'r> MergedEvents<'a, 'r> {
     fn read_ahead(&mut self, root: &'a NamespacePath, before: Option<AuditPosition>) -> Result<(), ReadError> {
         let scan = self.scan;
         let range = newest_before(before, READ_AHEAD.div_ceil(scan.subtree.roots.len()));
-        let page = scan
-            .view
-            .audit_events_with_inherited(root, range, |_| FilterAction::Keep)?;
+        let mut last_of_ancestor: Option<AuditEvent> = None;
+        let page = scan.view.audit_events_with_inherited(root, range, |event| {
+            last_of_ancestor = root.is_below(&event.resource.namespace).then(|| event.clone());
+            FilterAction::Keep
+        })?;
         let resets = scan.view.time_resets();
         let is_inherited = inherited_by(scan.view.namespaces(), root, &resets);
         for event in page.items {
@@ -62,6 +64,10 @@ impl<'a, 'r> MergedEvents<'a, 'r> {
             self.buffer.entry(position).or_insert((event, false)).1 |= is_visible;
         }
         if let Some(oldest) = page.next {
+            // The page may end at an event that did not reach `root`, and reading goes on only from a buffered one.
+            if let Some(event) = last_of_ancestor {
+                self.buffer.entry(oldest).or_insert((event, false));
+            }
             self.unfinished.entry(oldest).or_default().push(root);
         }
         Ok(())

@@ -28,6 +28,8 @@ pub(super) struct AuditFilter {
     from: Option<Timestamp>,
     /// Latest event time, exclusive.
     to: Option<Timestamp>,
+    /// Only the changes that no second person approved.
+    pub(super) exceptions: bool,
     /// Whether each of the change sets that were loaded last has `key`.
     sets: BTreeMap<RequestId, bool>,
 }
@@ -68,6 +70,7 @@ impl AuditFilter {
             request: parse_parameter(ctx, "request", RequestId::parse)?,
             from: parse_parameter(ctx, "from", Timestamp::parse)?,
             to: parse_parameter(ctx, "to", Timestamp::parse)?,
+            exceptions: ctx.bool_parameter("exceptions")?,
             sets: BTreeMap::new(),
         };
         match (filter.from, filter.to) {
@@ -83,7 +86,10 @@ impl AuditFilter {
     pub(super) fn matches(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> Result<bool, ReadError> {
         let time = view.corrected_time(event.position.index, event.time)?;
         let is_in_range = self.from.is_none_or(|from| time >= from) && self.to.is_none_or(|to| time < to);
-        Ok(is_in_range && self.matches_fields(event) && self.matches_key(view, event)?)
+        Ok(is_in_range
+            && self.matches_fields(event)
+            && self.matches_key(view, event)?
+            && (!self.exceptions || event.exception(view)?.is_some()))
     }
 
     /// The events about a whole change set name no key, so its request is asked.

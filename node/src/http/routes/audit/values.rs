@@ -126,6 +126,17 @@ impl<'a, 'r> ValueLoader<'a, 'r> {
         Ok(record.and_then(|it| SettingsDiffView::from_json(it.before, it.after)))
     }
 
+    /// See [`Gate::is_only_erased`].
+    pub(crate) fn is_only_erased(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        number: u64,
+    ) -> Result<bool, ReadError> {
+        let version = self.gate.view.version(namespace, key, number)?;
+        Ok(version.is_some_and(|version| self.gate.is_only_erased(&version)))
+    }
+
     pub(crate) fn load_value(
         &mut self,
         namespace: &NamespacePath,

@@ -18,8 +18,7 @@ use super::super::adapter::NamePattern;
 use super::super::effective::view_layers;
 use super::nested::is_nested;
 use crate::budget::large_work;
-use crate::http::decrypt_version;
-use crate::secrets::Secrets;
+use crate::http::served::Decryptor;
 
 /// The precedence of a key, where the lowest rank wins: whether it is not final, the order of its namespace, and
 /// whether it is nested.
@@ -72,12 +71,12 @@ impl Rivals {
 
     /// Returns what is left of each value without the settings that a key of a lower rank has. Values of one rank do
     /// not remove each other's settings, and the client picks the last.
-    pub(super) fn resolve(self, secrets: &Secrets) -> Result<BTreeMap<ConfigKey, Remainder>, Problem> {
+    pub(super) fn resolve(self, decryptor: &Decryptor) -> Result<BTreeMap<ConfigKey, Remainder>, Problem> {
         let (mut claims, mut remainders) = (Claims::default(), BTreeMap::new());
         for ((is_overridable, ..), versions) in self.0 {
             let mut kept = Vec::new();
             for version in versions {
-                let Version { key, value, .. } = decrypt_version(secrets, version)?;
+                let Version { key, value, .. } = decryptor.decrypt(version)?;
                 let Some(value) = value else { continue };
                 let remainder = large_work::run_on([&value], || claims.remainder(&key, &value));
                 kept.extend((remainder != Remainder::Nothing).then(|| (key.clone(), value)));

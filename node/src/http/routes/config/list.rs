@@ -8,7 +8,6 @@
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
-use axum::body::Body;
 use confman_api::config::{KeyView, write_value_view};
 use confman_api::history::FailureView;
 use confman_api::listing::Pagination;
@@ -22,7 +21,7 @@ use confman_core::state::StateView as _;
 use confman_store::{
     AuditPosition, AuditRange, FilterAction, LiveRange, PageBudget, ReadError, ScanOrder, SnapshotView,
 };
-use http::Response;
+use confman_views::failures;
 
 use super::App;
 use crate::auth::access::{Namespaces, is_allowed};
@@ -30,11 +29,7 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
-use crate::http::routes::failures;
-use crate::http::served::{Application, Served};
-use crate::http::{decrypt_version, secret_access};
-use crate::raft::read::ReadPoint;
-use crate::secrets::Secrets;
+use crate::http::served::{Answer, Application, Decryptor, Fetched, Served, ValueRead};
 use crate::validate::Gate;
 
 /// Maximum bytes read for a page without values. Values are still read from disk, though only one is in memory at a
@@ -55,8 +50,8 @@ struct KeyListQuery {
     recursive: bool,
     /// Whether a value that comes from a failed change says so.
     with_failures: bool,
-    /// The decryption keys, if the request asks for values.
-    secrets: Option<Secrets>,
+    /// Present if the request asks for values.
+    decryptor: Option<Decryptor>,
     prefix: String,
 }
 
@@ -74,13 +69,13 @@ struct PartialPage {
     with_secrets: BTreeSet<NamespacePath>,
 }
 
-/// Responds with one page of the live keys in `namespace`. The caller must already be authorized.
+/// Responds with one page of the live keys in `namespace`.
 pub(super) async fn list(
     app: &App,
     ctx: &RequestContext,
     namespace: &NamespacePath,
-    read_point: ReadPoint,
-) -> Result<Response<Body>, Problem> {
+    read: ValueRead<'_>,
+) -> Result<Answer, Problem> {
     if ctx.parameter("version").is_some() {
         return Err(bad_parameter("version", "is for keys; the path names a namespace"));
     }
@@ -100,7 +95,7 @@ pub(super) async fn list(
         start,
         recursive: ctx.bool_parameter("recursive")?,
         with_failures: ctx.bool_parameter(failures::PARAMETER)?,
-        secrets: with_values.then(|| app.validator.secrets().clone()),
+        decryptor: with_values.then(|| read.decryptor()),
         prefix: to_stored(ctx.parameter("prefix").unwrap_or("")).into_owned(),
     };
 
@@ -128,9 +123,7 @@ pub(super) async fn list(
         next,
         with_secrets,
     } = partial?;
-    for owner in &with_secrets {
-        secret_access::authorize(app, ctx, owner)?;
-    }
+    let guarded = read.guard_secrets(&with_secrets)?;
     let suffix = cursor::index_suffix(index);
     let next_cursor = next.map(|position| cursor::encode(ctx, &(position.to_cursor_text() + &suffix)));
     body.extend_from_slice(b"],\"pagination\":");
@@ -148,8 +141,13 @@ pub(super) async fn list(
     } else if with_values {
         reply::set_no_store(&mut response);
     }
-    reply::set_freshness_headers(&mut response, read_point);
-    Ok(response)
+    reply::set_freshness_headers(&mut response, read.point());
+    let fetched = if with_values {
+        Fetched::UpTo(read.point().index)
+    } else {
+        Fetched::NotAsReader
+    };
+    Ok(guarded.record(fetched).answer(response))
 }
 
 impl KeyListQuery {
@@ -214,7 +212,7 @@ impl KeyListQuery {
         let mut written = Ok(());
         let mut with_secrets = BTreeSet::new();
         let mut write = |version: Version, failure: Option<&FailureView>| {
-            if self.secrets.is_some() && gate.is_secret(&version) {
+            if self.decryptor.is_some() && gate.is_secret(&version) {
                 with_secrets.insert(version.namespace.clone());
             }
             if written.is_ok() {
@@ -249,7 +247,7 @@ impl KeyListQuery {
     ) -> Result<Option<ListPosition>, ReadError> {
         let mut budget = PageBudget {
             items: limit,
-            bytes: if self.secrets.is_some() {
+            bytes: if self.decryptor.is_some() {
                 PageBudget::DEFAULT_BYTES
             } else {
                 MAX_READ_BYTES
@@ -307,8 +305,8 @@ impl KeyListQuery {
         if body.last() != Some(&b'[') {
             body.push(b',');
         }
-        let written = if let Some(secrets) = &self.secrets {
-            write_value_view(&decrypt_version(secrets, version)?, body)
+        let written = if let Some(decryptor) = &self.decryptor {
+            write_value_view(&decryptor.decrypt(version)?, body)
         } else {
             let view = KeyView::from_version(&version);
             view.is_some_and(|view| serde_json::to_writer(&mut *body, &view).is_ok())

@@ -49,11 +49,11 @@ impl Handover {
 }
 
 fn has_keys(view: &SnapshotView<'_>, served: &Served, holder: &NamespacePath, prefix: &str) -> Result<bool, ReadError> {
-    let Some(held) = served.held_values(view)? else {
+    let Some(earlier) = served.earlier_values(view)? else {
         return Ok(!view.live_keys(holder, prefix, 1)?.is_empty());
     };
     // A key with a withheld change may not exist for this reader yet, so list one more key than are withheld.
-    let live = view.live_keys(holder, prefix, held.keys(holder).count() + 1)?;
-    let is_served = |key: &ConfigKey| key.as_str().starts_with(prefix) && held.version(holder, key) != Some(0);
-    Ok(live.iter().chain(held.keys(holder)).any(is_served))
+    let live = view.live_keys(holder, prefix, earlier.keys(holder).count() + 1)?;
+    let is_served = |key: &ConfigKey| key.as_str().starts_with(prefix) && earlier.version(holder, key) != Some(0);
+    Ok(live.iter().chain(earlier.keys(holder)).any(is_served))
 }

@@ -97,7 +97,7 @@ impl Plan {
                 if let Some(text) = &value
                     && let Some(typed) = file.content.as_ref().and_then(to_typed_value)
                 {
-                    // The form with fewer schema violations wins. If they are equal, a key that held no text stays
+                    // The form with fewer schema violations wins. If they are equal, a key that had no text stays
                     // typed.
                     let as_text = validator.preview_violations_in(view, namespace, &key, text)?.len();
                     let as_typed = validator.preview_violations_in(view, namespace, &key, &typed)?.len();

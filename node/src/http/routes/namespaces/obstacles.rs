@@ -18,7 +18,11 @@ pub(super) async fn explain(app: &App, ctx: &RequestContext, mut refusal: Proble
     };
     let obstacles = list(app, ctx, path.clone()).await.unwrap_or_default();
     if !obstacles.is_empty() {
-        refusal.detail = format!("{path} still has:\n- {}", obstacles.join("\n- "));
+        refusal.detail = format!(
+            "{path} still has:\n- {}\nTo delete all of it with one request, run \
+             `kubectl confman delete {path} --recursive`",
+            obstacles.join("\n- ")
+        );
     }
     refusal
 }

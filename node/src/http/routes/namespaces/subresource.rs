@@ -14,14 +14,14 @@ use confman_core::snapshot::descendant_namespaces;
 use confman_core::warning::Warning;
 use http::Response;
 
-use super::warnings::binding_warnings;
+use super::binding_warnings;
 use crate::auth::access::is_allowed;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::extract::context::storage_problem;
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
-use crate::tasks::webhooks::status::webhooks_view;
+use crate::tasks::webhooks::status::{note_missing_secrets_dir, webhooks_view};
 use crate::time::now;
 use crate::validate::ValidationError;
 
@@ -100,8 +100,11 @@ pub(super) fn read(
             freeze: governance.freeze.clone(),
         }),
         Subresource::Webhooks => {
-            let view = webhooks_view(app.reader.state(), namespace);
-            reply::json(&view.map_err(|error| storage_problem(&error))?)
+            let mut view = webhooks_view(app.reader.state(), namespace).map_err(|error| storage_problem(&error))?;
+            if !app.has_webhook_secrets {
+                note_missing_secrets_dir(&mut view);
+            }
+            reply::json(&view)
         }
     }
 }
@@ -167,6 +170,7 @@ pub(super) async fn dry_run_schema(
         live: impact.live,
         requests: impact.requests.into_iter().map(to_view).collect(),
         warnings,
+        access_losses: Vec::new(),
     })
 }
 

@@ -4,9 +4,9 @@ use confman_api::delivery::{ActionKind, NowItem, NowKind};
 use confman_core::publish_request::{PublishRequest, StandbyProblem};
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
+use confman_views::actions::offer;
 
 use super::{Collector, MAX_KEYS, request_item};
-use crate::http::routes::publish_requests::actions::offer;
 use crate::time::now;
 
 impl Collector<'_, '_> {

@@ -12,7 +12,7 @@ use confman_api::deploy::FileContent;
 use confman_core::deploy::withheld_from_config_maps;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::rollout::{HeldValues, WithheldChange};
+use confman_core::rollout::{EarlierValues, WithheldChange};
 use confman_core::snapshot::lineage;
 use confman_core::state::StateView;
 use confman_core::unsettled::{History, Withheld};
@@ -32,7 +32,7 @@ pub(super) struct ServedView<'a> {
     pub(super) layers: &'a [NamespacePath],
     pub(super) folder: &'a Folder,
     /// The keys that a rollout serves at an earlier version than the published one.
-    pub(super) held: Option<&'a HeldValues>,
+    pub(super) earlier: Option<&'a EarlierValues>,
     /// The changes that its stage gets beyond the last good view.
     pub(super) changes: &'a BTreeSet<u64>,
     pub(super) versions: &'a [Version],
@@ -45,9 +45,9 @@ impl ServedView<'_> {
         view: &SnapshotView<'_>,
         budget: PageBudget,
     ) -> Result<PermanentVersions, ReadError> {
-        // `held` starts as this view's earlier versions. Each temporarily changed key is then set to its permanent
+        // `earlier` starts with the versions of this view. Each temporarily changed key is then set to its permanent
         // version too, and the view is read again, so that inheritance applies to the result.
-        let mut held = self.held.cloned().unwrap_or_default();
+        let mut earlier = self.earlier.cloned().unwrap_or_default();
         let mut permanent = PermanentVersions::new();
         // The longest path is the projected namespace. The others are its ancestors.
         let own = self.layers.iter().max_by_key(|path| path.as_str().len());
@@ -59,12 +59,12 @@ impl ServedView<'_> {
         let mut keys: BTreeSet<_> = expiring.map(|version| version.key.clone()).collect();
         for path in self.layers {
             keys.extend(StateView::described_keys(view, path)?);
-            keys.extend(held.keys(path).cloned());
+            keys.extend(earlier.keys(path).cloned());
         }
         for key in keys.iter().filter(|key| self.folder.inner_key(key).is_some()) {
             for path in self.layers {
                 if let Some(number) = self.beneath_temporary(view, &withheld, path, key)? {
-                    held.set_version(path, key.clone(), number);
+                    earlier.set_version(path, key.clone(), number);
                     permanent.insert(key.clone(), None);
                 }
             }
@@ -73,7 +73,7 @@ impl ServedView<'_> {
             return Ok(permanent);
         }
         let read = || view.effective_versions_below(self.layers, self.folder.prefix.as_ref(), budget);
-        for version in view.with_held_values(Some(held), read)?.unwrap_or_default() {
+        for version in view.with_earlier_values(Some(earlier), read)?.unwrap_or_default() {
             if let Some(slot) = permanent.get_mut(&version.key) {
                 *slot = Some(version);
             }
@@ -99,7 +99,7 @@ impl ServedView<'_> {
             return Ok(None);
         };
         // Find the layer that this view has: the published one, unless a rollout serves an earlier version.
-        let served = match self.held.and_then(|held| held.version(path, key)) {
+        let served = match self.earlier.and_then(|earlier| earlier.version(path, key)) {
             None => history.top(path, key)?,
             // The rollout serves "no value" in place of the published layer, and does not record which deletion that
             // is. Take the newest earlier layer without a value. The default is the state before the first version.

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::ids::NamespacePath;
-use confman_core::rollout::HeldValues;
+use confman_core::rollout::EarlierValues;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
@@ -21,16 +21,16 @@ pub(super) fn leave_out(
     view: &SnapshotView<'_>,
     validator: &Validator,
     (namespace, layers): (&NamespacePath, &[NamespacePath]),
-    served: Option<HeldValues>,
+    served: Option<EarlierValues>,
     indexes: &BTreeSet<u64>,
-) -> Result<Result<HeldValues, Problem>, ReadError> {
+) -> Result<Result<EarlierValues, Problem>, ReadError> {
     let refuse = |why: String| {
         let detail =
             format!("a change that has failed or is not proven yet is withheld, and {why}; revert or retry it");
         Ok(Err(Problem::new(ProblemType::NotAcceptable, detail)))
     };
 
-    let mut held = served.clone().unwrap_or_default();
+    let mut earlier = served.clone().unwrap_or_default();
     let mut history = History::new(view);
     for (index, layer) in indexes
         .iter()
@@ -39,7 +39,7 @@ pub(super) fn leave_out(
     {
         for (key, number) in written_at(view, layer, index)? {
             let last = view.entry(layer, &key)?.map(|entry| entry.last_version);
-            let current = held.version(layer, &key).or(last).unwrap_or(0);
+            let current = earlier.version(layer, &key).or(last).unwrap_or(0);
             // The end of a later change writes the failed value again, under a new number.
             if current != number && history.at(layer, &key, current)?.original != number {
                 continue;
@@ -55,15 +55,15 @@ pub(super) fn leave_out(
                 None if beneath == 0 => 0,
                 None => return refuse(format!("retention has dropped the value that {key} had before")),
             };
-            held.set_version(layer, key, previous);
+            earlier.set_version(layer, key, previous);
         }
     }
 
-    match validator.first_new_violation(view, namespace, served, held.clone()) {
+    match validator.first_new_violation(view, namespace, served, earlier.clone()) {
         Ok(Some(violation)) => refuse(format!(
             "the later changes would violate the schema without it: {violation}"
         )),
-        Ok(None) => Ok(Ok(held)),
+        Ok(None) => Ok(Ok(earlier)),
         Err(error) => Ok(Err(storage_problem(&error))),
     }
 }

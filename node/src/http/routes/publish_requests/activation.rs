@@ -11,9 +11,9 @@ use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
 use confman_core::warning::Warning;
 use confman_store::ReadError;
+use confman_views::page_history::PageHistory;
 
 use crate::http::App;
-use crate::http::routes::page_history::PageHistory;
 use crate::time::now;
 
 fn is_active(page: &mut PageHistory<'_, '_>, request: &PublishRequest) -> Result<bool, ReadError> {

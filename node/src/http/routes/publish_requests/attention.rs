@@ -1,4 +1,5 @@
-//! Finds the requests that need their author: for a question, a conflict, a rejection or a failed rollout.
+//! Finds the requests that need their author: for a question, a conflict, a rejection, an amendment, an undo or a failed
+//! rollout.
 //!
 //! The candidates come from the open requests and from recent audit events, which name a request's contributors. Both
 //! scans are bounded, and cover only the subtrees that the author may read.
@@ -12,7 +13,7 @@ use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestState, StepKind};
-use confman_core::rollout::HeldState;
+use confman_core::rollout::ChangeState;
 use confman_core::state::StateView as _;
 use confman_store::{AuditRange, FilterAction, PageBudget, ReadError, RequestRange, ScanOrder, SnapshotView};
 
@@ -25,11 +26,12 @@ const MAX_CANDIDATES: usize = 200;
 const MAX_READ_BYTES: usize = 8 * PageBudget::DEFAULT_BYTES;
 /// The audit actions to search for. A submission needs no attention itself, but can show that the author has followed
 /// up on an earlier request.
-const ACTIONS: [AuditAction; 5] = [
+const ACTIONS: [AuditAction; 6] = [
     AuditAction::RequestSubmitted,
     AuditAction::RequestCommented,
     AuditAction::RequestRejected,
     AuditAction::RequestSuperseded,
+    AuditAction::RequestWithdrawn,
     AuditAction::ConfigRolledBack,
 ];
 
@@ -130,7 +132,7 @@ impl OwnRequests {
         is_outdated: bool,
     ) -> Result<Vec<AttentionView>, ReadError> {
         if request.state == RequestState::Withdrawn {
-            return Ok(Vec::new());
+            return Ok(Vec::from_iter(self.amendment(view, request)?));
         }
 
         let comments = view.comments(&request.id)?;
@@ -167,12 +169,28 @@ impl OwnRequests {
         Ok(found)
     }
 
-    /// Returns how a closed request has failed, unless a person has since taken back or replaced what it published.
+    /// Returns who else has amended `request`, while that revision is open and the authors have not commented on it.
+    fn amendment(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Option<AttentionView>, ReadError> {
+        let Some(next) = request.revised_by.as_ref().and_then(|id| self.requests.get(id)) else {
+            return Ok(None);
+        };
+        let is_own = |who: &Principal| request.contributors.contains(who);
+        if next.state.is_final() || is_own(&next.requested_by) {
+            return Ok(None);
+        }
+        let comments = view.comments(&next.id)?;
+        let is_answered = comments.iter().any(|comment| is_own(&comment.author));
+        let submission = next.steps.first().filter(|_| !is_answered);
+        Ok(submission.map(|step| note("amended", Some(&next.requested_by), step.at, next.reason())))
+    }
+
+    /// Returns how a closed request has failed, unless its authors have undone it or a person has replaced its values.
     fn setback(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Option<AttentionView>, ReadError> {
         if let Some(undo) = &request.undone {
             let is_expiry = undo.by == Principal::nodes() && request.options.expires_after.is_some();
-            let is_automatic = is_system(&undo.by) && !is_expiry;
-            return Ok(is_automatic.then(|| note("undone", None, undo.at, undo.comment.as_deref())));
+            let by = Some(&undo.by).filter(|by| !is_system(by));
+            let is_news = !is_expiry && !request.contributors.contains(&undo.by);
+            return Ok(is_news.then(|| note("undone", by, undo.at, undo.comment.as_deref())));
         }
         let last_step = |kind: StepKind| request.steps.last().filter(|step| step.kind == kind);
         if let Some(step) = last_step(StepKind::Rejected) {
@@ -191,7 +209,7 @@ impl OwnRequests {
         // The outcome of an abort lacks its reason, which the ledger has.
         if let Some(rollout) = view.namespaces().get(path).and_then(|owner| owner.rollout_or_watch())
             && let Some(change) = rollout.find(&request.id)
-            && let HeldState::Failed(cause) = &change.state
+            && let ChangeState::Failed(cause) = &change.state
         {
             failure.text = Some(cause.clone());
         }

@@ -6,22 +6,24 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::{DecisionBody, DismissalBody};
 use confman_api::reading::Consistency;
 use confman_api::temporary::ActivationBody;
+use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
 use confman_core::ids::RequestId;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{ActivateStandby, AuthenticatedReview, Command, DecideErasure, DismissApproval};
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use confman_core::warning::Warning;
+use confman_views::decision::decision_command;
+use confman_views::delivery;
 use http::{Response, StatusCode};
 
-use super::super::write;
-use super::command::decision_command;
-use super::{activation, begin_write, carriers, parse_path, view_after_write};
+use super::super::actions::carriers_after_taking_back;
+use super::super::{dry_run, write};
+use super::{activation, begin_write, parse_path, view_after_write};
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
-use crate::http::routes::delivery;
 
 fn parse_decision(action: &str) -> Option<Decision> {
     match action {
@@ -50,18 +52,24 @@ pub(crate) async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Resul
         body::parse_request(&incoming.bytes)?
     };
 
+    // Members of an older cluster would not know the mark.
+    let is_login = ctx.has_kubernetes_login();
     let review = AuthenticatedReview {
         actor: incoming.actor.clone(),
         digest: reviewed_digest(decision, decision_body.digest, &request)?,
         comment: decision_body.comment,
+        is_kubernetes_login: is_login && app.reader.state().cluster_version() >= Feature::RecursiveDeletion.version(),
     };
     let is_erasure = request.erasure().is_some();
-    let mut command = decision_command(decision, request.id, review);
+    let mut command = decision_command(decision, request.id.clone(), review);
     if is_erasure && let Command::ApproveRequest(review) | Command::RejectRequest(review) = command {
         let is_approval = decision == Decision::Approve;
         command = Command::DecideErasure(DecideErasure { is_approval, review });
     }
 
+    if let Some(response) = dry_run::intercept(app, ctx, &incoming, &request.namespace, &command, &[]).await? {
+        return Ok(response);
+    }
     let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));
@@ -75,7 +83,7 @@ pub(crate) async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Resul
         // The undo has taken effect, so ignore a failure to catch up.
         let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
         view.delivery = Some(DeliveryView {
-            carriers: Box::pin(carriers::after_taking_back(app, ctx, vec![view.id.to_string()])).await,
+            carriers: Box::pin(carriers_after_taking_back(app, ctx, vec![view.id.to_string()])).await,
             ..delivery::plain(DeliveryState::Ended)
         });
     }
@@ -89,7 +97,7 @@ pub(crate) async fn dismiss(app: &App, ctx: &RequestContext, body: Body) -> Resu
     super::check_comment_length(comment.as_deref().unwrap_or_default())?;
     let command = Command::DismissApproval(DismissApproval {
         actor: incoming.actor.clone(),
-        request_id: request.id,
+        request_id: request.id.clone(),
         approver,
         comment,
     });
@@ -101,7 +109,7 @@ pub(crate) async fn activate(app: &App, ctx: &RequestContext, body: Body) -> Res
     body::expect_json(ctx.headers())?;
     let ActivationBody { duration, end, comment } = body::parse_request(&incoming.bytes)?;
     if end && duration.is_some() {
-        return Err(Problem::new(ProblemType::InvalidBody, "give either for or end").field("for"));
+        return Err(Problem::new(ProblemType::InvalidBody, "give either a duration (for) or end").field("for"));
     }
     let actor = incoming.actor.clone();
     let command_for = |request_id: RequestId| {
@@ -119,6 +127,14 @@ pub(crate) async fn activate(app: &App, ctx: &RequestContext, body: Body) -> Res
     } else {
         Vec::new()
     };
+    if active.len() > 1 && dry_run::is_involved(ctx)? {
+        let ids: Vec<_> = active.iter().map(RequestId::as_str).collect();
+        let detail = format!(
+            "a dry run covers one activation, and there are several; end these in turn: {}",
+            ids.join(", ")
+        );
+        return Err(Problem::new(ProblemType::Conflict, detail).field("end"));
+    }
     // The newest ends last, so that readers never return to the values of an older one.
     let last = active.pop().unwrap_or_else(|| request.id.clone());
     for id in active {
@@ -130,9 +146,13 @@ pub(crate) async fn activate(app: &App, ctx: &RequestContext, body: Body) -> Res
             return Err(problem);
         }
     }
+    let command = command_for(last);
+    if let Some(response) = dry_run::intercept(app, ctx, &incoming, &request.namespace, &command, &[]).await? {
+        return Ok(response);
+    }
     let asked = duration.or(request.options.expires_after).filter(|_| !end);
     let warn = move |activated: &PublishRequest| activation::early_end_warning(activated, asked?);
-    propose_and_show(app, ctx, incoming, command_for(last), warn).await
+    propose_and_show(app, ctx, incoming, command, warn).await
 }
 
 async fn propose_and_show(
@@ -158,7 +178,7 @@ pub(super) fn superseded_problem(request: &PublishRequest) -> Problem {
     let last_step = request.steps.last();
     let note = last_step.and_then(|step| step.comment.as_deref()).unwrap_or("");
     let advice = match request.key() {
-        Some(key) => format!("ask again for {key} with POST /api/v1/publish-requests"),
+        Some(key) => format!("ask again for {key}"),
         None => "ask for the change again".to_owned(),
     };
     let detail = format!(

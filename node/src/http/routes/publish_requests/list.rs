@@ -26,10 +26,12 @@ use confman_core::setting_name::show_keys;
 use confman_core::snapshot::Snapshot as _;
 use confman_core::state::StateView as _;
 use confman_store::{PageBudget, ReadError, RequestSources, SnapshotView};
+use confman_views::delivery;
+use confman_views::page_history::PageHistory;
+use confman_views::review::waiting_view;
 use http::Response;
 
 use super::attention::OwnRequests;
-use super::review::waiting_view;
 use crate::auth::access::{Namespaces, is_allowed, lineage, may_read_request, with_rules_naming};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::subtree::{ReadableSubtree, Subtrees};
@@ -37,8 +39,6 @@ use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
 use crate::http::response::listing;
-use crate::http::routes::delivery;
-use crate::http::routes::page_history::PageHistory;
 use crate::http::routes::text_query::fold;
 use crate::time::now;
 
@@ -287,8 +287,8 @@ impl RequestListQuery {
         }
         let item = self.build_item(history, request)?;
         // Nobody can publish an approved request before its schedule or freeze ends.
-        let is_held = item.state == RequestState::Approved && item.waiting.is_some() && !request.is_admin_recovery();
-        Ok((!is_held && !item.outdated).then_some(item))
+        let is_waiting = item.state == RequestState::Approved && item.waiting.is_some() && !request.is_admin_recovery();
+        Ok((!is_waiting && !item.outdated).then_some(item))
     }
 
     /// Lists the caller's own requests that need attention. Each page repeats the whole search, since a newer request
@@ -377,8 +377,14 @@ impl RequestListQuery {
         Ok(PublishRequestItem {
             approvals: counted.as_ref().map(ApprovalCountView::from_approvals),
             outdated: outdated_reason(view, request, effect.as_ref())?.is_some(),
-            waiting: waiting_view(view, request, effect.as_ref(), &|path| self.may_read(namespaces, path))?,
-            undo_until: history.undoable_until(request)?,
+            waiting: waiting_view(
+                view,
+                request,
+                effect.as_ref(),
+                &|path| self.may_read(namespaces, path),
+                now(),
+            )?,
+            undo_until: history.undoable_until(request, now())?,
             changed_keys: listed_changes.map(|change| change.key.clone()).collect(),
             temporary: activation::temporary_view(history, request)?,
             delivery: if self.with_delivery {
@@ -416,8 +422,8 @@ impl RequestListQuery {
     }
 }
 
-/// Counts the approvals of an open request that has approver rules or pull requests. Others are not counted, to keep
-/// listings cheap.
+/// Counts the approvals of an open request that has approver rules or pull requests, or that may lack an admin despite
+/// its approvals. Others are not counted, to keep listings cheap.
 fn count_under_review_rules(
     request: &PublishRequest,
     namespaces: &Namespaces,
@@ -425,7 +431,8 @@ fn count_under_review_rules(
 ) -> Option<Approvals> {
     let requirements = &request.requirements;
     let has_rules = !requirements.rules.is_empty() || requirements.accepts_more_deploys || request.evidence().is_some();
-    (has_rules && !request.state.is_final())
+    let may_lack_admin = (request.spec().is_none() || request.needs_admin()) && request.approvers().next().is_some();
+    ((has_rules || may_lack_admin) && !request.state.is_final())
         .then(|| count_approvals(request, &lineage(namespaces, &request.namespace), &cluster.identity))
 }
 

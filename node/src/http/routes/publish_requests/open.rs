@@ -5,25 +5,29 @@ use std::collections::BTreeSet;
 use axum::body::Body;
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::limits;
+use confman_api::merge::ConflictedFile;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::OpenRequestBody;
 use confman_core::access::Action;
-use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, OpenRequest};
-use confman_core::publish_request::{KeyChange, Operation, RequestSpec};
+use confman_core::publish_request::{KeyChange, Operation, PublishRequest, RequestSpec};
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueError};
+use confman_views::restore::{self, RestorePlan};
+use confman_views::revert;
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
+use super::super::dry_run::intercept;
 use super::super::write;
 use super::unreviewed::{view_after_submission, warnings_before_write};
-use super::{PREFIX, restore, revert, view_with_review};
+use super::{PREFIX, view_with_review};
 use crate::http::extract::body;
-use crate::http::extract::context::{RequestContext, storage_problem};
+use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
 use crate::validate::ValidationError;
@@ -31,6 +35,10 @@ use crate::validate::ValidationError;
 /// Opens a publish request. Its changes are given directly, or computed from `reverts` or `restoreTo`.
 pub(crate) async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let is_dry_run = ctx.bool_parameter("dryRun")?;
+    let wants_readers = ctx.bool_parameter("readers")?;
+    if wants_readers && !is_dry_run {
+        return Err(bad_parameter("dryRun", "must be true for readers"));
+    }
     // The namespace is in the body, so the body must be read before the caller can be authorized.
     let bytes = body::read(ctx, body).await?;
     body::expect_json(ctx.headers())?;
@@ -46,16 +54,16 @@ pub(crate) async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<
     let changes = match (submission.changes, &submission.reverts, submission.restore_to) {
         (Some(changes), reverts, None) => {
             if let Some(id) = reverts {
-                Box::pin(revert::load_request(app, ctx, &submission.namespace, id)).await?;
+                Box::pin(load_reverted(app, ctx, &submission.namespace, id)).await?;
             }
             resolve_changes(app, &submission.namespace, changes, is_change_set).await?
         }
         (None, Some(id), None) => {
             check_key_count(submission.resolved.len())?;
-            revert::changes_to_revert(app, ctx, &submission.namespace, id, submission.resolved).await?
+            changes_to_revert(app, ctx, &submission.namespace, id, submission.resolved).await?
         }
         (None, None, Some(time)) => {
-            let restore = restore::plan_restore(app, &submission.namespace, time).await?;
+            let restore = plan_restore(app, &submission.namespace, time).await?;
             expected_revision = expected_revision.or(Some(restore.revision));
             restore.changes
         }
@@ -80,9 +88,13 @@ pub(crate) async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<
         verdict: None,
     });
 
-    if is_dry_run {
+    if is_dry_run && !wants_readers && ctx.parameter("digest").is_none() {
         // Boxed, so that a real submission keeps a small future.
         return Box::pin(dry_run(app, ctx, submission.namespace, command)).await;
+    }
+
+    if let Some(response) = intercept(app, ctx, &incoming, &submission.namespace, &command, &[]).await? {
+        return Ok(response);
     }
 
     let warnings = warnings_before_write(app, Some(ctx.authenticated()?), &command).await;
@@ -98,6 +110,39 @@ pub(crate) async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<
         response.headers_mut().insert(LOCATION, location);
     }
     Ok(response)
+}
+
+async fn load_reverted(
+    app: &App,
+    ctx: &RequestContext,
+    namespace: &NamespacePath,
+    id: &RequestId,
+) -> Result<PublishRequest, Problem> {
+    app.read_barrier().await?;
+    let (caller, state) = (ctx.authenticated()?, app.reader.state());
+    // This stays on the request's task, so that a denial reaches the access log.
+    let loaded = state.read(|view| revert::load_request(view, caller, namespace, id));
+    loaded.map_err(|error| storage_problem(&error))?
+}
+
+async fn changes_to_revert(
+    app: &App,
+    ctx: &RequestContext,
+    namespace: &NamespacePath,
+    id: &RequestId,
+    resolved: Vec<ConflictedFile>,
+) -> Result<Vec<KeyChange>, Problem> {
+    let request = load_reverted(app, ctx, namespace, id).await?;
+    let (caller, path) = (ctx.authenticated()?.clone(), namespace.clone());
+    let changes = app.read_values(move |gate| revert::changes_to_revert(gate, &caller, &request, &path, resolved));
+    changes.await?
+}
+
+async fn plan_restore(app: &App, namespace: &NamespacePath, time: Timestamp) -> Result<RestorePlan, Problem> {
+    app.read_barrier().await?;
+    let path = namespace.clone();
+    let plan = app.read_blocking(move |view| restore::plan_restore(view, &path, time));
+    plan.await?
 }
 
 /// Validates and applies the command against a snapshot of this node's state, without storing anything.
@@ -222,7 +267,11 @@ async fn resolve_changes(
         } else {
             String::new()
         };
-        let (value, mut draft) = (parse_change_value(&change, &field_prefix)?, change.draft);
+        let value = parse_change_value(&change, &field_prefix).map_err(|mut problem| {
+            problem.detail = format!("{}: {}", change.key.shown(), problem.detail);
+            problem
+        });
+        let (value, mut draft) = (value?, change.draft);
         // Without a value, use the latest draft, which this node may not have applied yet.
         if change.operation == Operation::Put && value.is_none() && draft.is_none() {
             if !std::mem::replace(&mut is_caught_up, true) {
@@ -249,7 +298,7 @@ fn parse_change_value(change: &KeyChangeBody, field_prefix: &str) -> Result<Opti
     let with_field = |field: &str, value: Result<ConfigValue, ValueError>| {
         value
             .map(Some)
-            .map_err(|error| body::invalid_value_problem(&error).field(format!("{field_prefix}{field}")))
+            .map_err(|error| Problem::from_value_error(&error).field(format!("{field_prefix}{field}")))
     };
     match (&change.value, &change.text, &change.binary, &change.secret_ref) {
         (None, None, None, None) => Ok(None),

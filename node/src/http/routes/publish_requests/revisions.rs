@@ -16,6 +16,7 @@ use confman_core::publish_request::{PublishRequest, RequestedChange, StepKind};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
+use confman_views::merge;
 use http::Response;
 
 use super::find_for_read;
@@ -25,7 +26,6 @@ use crate::budget::large_work::diff;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
-use crate::merge;
 use crate::validate::Gate;
 
 /// How many revisions are followed in each direction.

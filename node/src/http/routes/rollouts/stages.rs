@@ -3,7 +3,7 @@
 use confman_api::rollout::StageView;
 use confman_core::digest::Digest;
 use confman_core::ids::NamespacePath;
-use confman_core::rollout::{HeldValues, Rollout};
+use confman_core::rollout::{EarlierValues, Rollout};
 use confman_core::rollout_settings::RolloutPlan;
 use confman_core::unsettled::History;
 use confman_store::{PageBudget, ReadError, SnapshotView};
@@ -25,8 +25,8 @@ pub(super) fn stage_views(
         let fingerprint = match views.iter().find(|earlier| earlier.changes == changes) {
             Some(same) => same.fingerprint.clone(),
             None if plan.has_restart_stage() => {
-                let held = rollout.held_values(|change| changes.contains(&change.index));
-                fingerprint(state, path, held)?
+                let earlier_values = rollout.earlier_values(|change| changes.contains(&change.index));
+                fingerprint(state, path, earlier_values)?
             }
             None => String::new(),
         };
@@ -37,14 +37,14 @@ pub(super) fn stage_views(
 
 /// Identifies the versions of an effective view. It covers no values, since it would let the operator guess secrets. A
 /// restored version counts as its original, so that an undo or expiry restarts no pod that never had the change.
-fn fingerprint(state: &SnapshotView<'_>, path: &NamespacePath, held: HeldValues) -> Result<String, ReadError> {
+fn fingerprint(state: &SnapshotView<'_>, path: &NamespacePath, earlier: EarlierValues) -> Result<String, ReadError> {
     let layers = inheritance_layers(state.namespaces(), path);
     let mut budget = PageBudget {
         items: usize::MAX,
         bytes: usize::MAX,
     };
     let mut versions = Vec::new();
-    state.with_held_values(Some(held), || {
+    state.with_earlier_values(Some(earlier), || {
         state.visit_effective_versions(&layers, None, &mut budget, |version| {
             versions.push((version.namespace, version.key, version.number));
         })

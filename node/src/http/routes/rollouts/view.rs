@@ -1,8 +1,6 @@
 //! Describes a rollout, combining its replicated state with what the nodes have seen readers fetch.
 //!
-//! The replicated state is the ledger, `Rollout`, which lists the changes that have not finished. An attempt is one
-//! pass of a batch of them through the stages and the bake. A watch (`spec.watch`) has a ledger too, but withholds
-//! nothing.
+//! The replicated state is a `Rollout`. A watch (`spec.watch`) has one too, but withholds nothing.
 //!
 //! The result has two parts. `RolloutView` is what people see. `RolloutState` wraps it, and adds what the operator
 //! needs to move the rollout.
@@ -17,16 +15,16 @@ use confman_core::digest::Digest;
 use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::namespace::{ConfigNamespace, effective_workflow, inheritance_chain, iter_lineage};
 use confman_core::request_names::RequestNames;
-use confman_core::rollout::{Attempt, HeldState, Rollout, WithheldChange, direct_write_id, waits_for_ancestor};
+use confman_core::rollout::{Attempt, ChangeState, Rollout, WithheldChange, direct_write_id, waits_for_ancestor};
 use confman_core::rollout_settings::{RolloutPlan, RolloutScope};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::{History, Unsettled};
 use confman_store::{ReadError, SnapshotView};
+use confman_views::request_names::ReadableNames;
 
 use super::readers::{belongs_to, reader_views};
 use super::stages::stage_views;
 use crate::auth::access::lineage;
-use crate::http::request_names::ReadableNames;
 use crate::readers::ReaderRecord;
 use crate::time::now;
 
@@ -76,7 +74,7 @@ pub(super) fn load(
     let queued = rollout
         .changes
         .iter()
-        .filter(|other| other.state == HeldState::Queued && other.hidden_by.is_empty());
+        .filter(|other| other.state == ChangeState::Queued && other.hidden_by.is_empty());
     let startable: BTreeSet<_> = queued.map(|other| other.index).collect();
     let unmet_needs = rollout.unmet_needs(&startable);
 
@@ -162,7 +160,7 @@ pub(super) fn load(
 /// Returns whether `change` is queued here, and no ancestor's rollout withholds it.
 fn waits_only_for_its_turn(lineage: &[Arc<ConfigNamespace>], change: &WithheldChange) -> bool {
     let range = (change.first_index, change.index);
-    change.state == HeldState::Queued && waits_for_ancestor(iter_lineage(lineage), &change.namespace, range).is_none()
+    change.state == ChangeState::Queued && waits_for_ancestor(iter_lineage(lineage), &change.namespace, range).is_none()
 }
 
 /// Names those from whom the rollout withholds nothing. If one projection has a rollout, the nodes cannot tell whether
@@ -296,18 +294,18 @@ fn change_view(
     // An attempt has no stage during the bake.
     let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.stage.is_none());
     let (change_state, message) = match &change.state {
-        HeldState::Running if is_baking => (RolloutChangeState::Baking, None),
-        HeldState::Paused => (
+        ChangeState::Running if is_baking => (RolloutChangeState::Baking, None),
+        ChangeState::Paused => (
             RolloutChangeState::Baking,
             Some("its bake waits for an urgent change".to_owned()),
         ),
-        HeldState::Running => (RolloutChangeState::RollingOut, None),
-        HeldState::Failed(cause) if change.kept_by.is_some() => (
+        ChangeState::Running => (RolloutChangeState::RollingOut, None),
+        ChangeState::Failed(cause) if change.kept_by.is_some() => (
             RolloutChangeState::Failed,
             Some(format!("it {KEPT}, and spreads no further: {cause}")),
         ),
-        HeldState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
-        HeldState::Queued => (
+        ChangeState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
+        ChangeState::Queued => (
             RolloutChangeState::Queued,
             explain_wait(lineage, change, unmet_need, &ReadableNames::new(state, None)),
         ),

@@ -12,10 +12,10 @@ use confman_api::search::SearchMatch;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use confman_store::ReadError;
+use confman_views::delivery::relatives;
 
 use super::match_version;
 use crate::auth::access::inheritance_layers;
-use crate::http::routes::delivery::relatives;
 use crate::http::routes::scan::Scan;
 use crate::validate::Gate;
 
@@ -61,7 +61,7 @@ pub(super) fn list(
 
             // The running changes reach some applications first, so until they reach all, both views are served.
             for has_running in BTreeSet::from([is_for_everyone, true]) {
-                let held = rollout.held_values(|change| has_running && change.is_running());
+                let held = rollout.earlier_values(|change| has_running && change.is_running());
                 for key in held.keys(namespace) {
                     let is_overridden = nearer.iter().any(|layer| held.version(layer, key) > Some(0));
                     if let Some(number) = held

@@ -1,4 +1,4 @@
-//! Adapts a stream or a long poll to rollouts. An application is not told of a change that is held back, but of each
+//! Adapts a stream or a long poll to rollouts. An application is not told of a withheld change, but of each
 //! switch of the view that it is served.
 
 use confman_api::watch::ChangeKind;
@@ -55,7 +55,7 @@ impl StagedWatch {
     pub(in crate::http::routes) fn shows(&self, namespaces: &Namespaces, change: &Change) -> bool {
         let is_staged = |application| {
             let served = Served::for_reader(namespaces, Some(application), &change.namespace);
-            change.at.index <= served.switched_at || served.holds(namespaces, &change.namespace, change.at.index)
+            change.at.index <= served.switched_at || served.withholds(namespaces, &change.namespace, change.at.index)
         };
         self.filter.should_deliver(change)
             && !(change.kind == ChangeKind::Values && self.application.as_ref().is_some_and(is_staged))

@@ -36,6 +36,10 @@ pub(super) fn render_body(details: &EventDetails) -> Value {
         })
     });
 
+    let lines = changes
+        .iter()
+        .map(|change| json!(format!("{}: {}", change.key, change.summary)));
+
     let data = [
         ("eventId", Some(json!(event_id))),
         ("clusterId", Some(json!(cluster_id))),
@@ -50,7 +54,7 @@ pub(super) fn render_body(details: &EventDetails) -> Value {
         ("actor", Some(json!(actor))),
         ("digest", digest.as_ref().map(|digest| json!(digest))),
         ("cause", cause.as_ref().map(|cause| json!(cause))),
-        ("changes", (!changes.is_empty()).then(|| json!(changes))),
+        ("changes", (!changes.is_empty()).then(|| lines.collect())),
         ("pullRequests", (!pull_requests.is_empty()).then(|| pulls.collect())),
     ];
     let data = data

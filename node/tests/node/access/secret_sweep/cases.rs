@@ -263,7 +263,10 @@ pub(super) fn cases(route: RouteId, site: &Site) -> Vec<Case> {
         RouteId::DeleteConfig | RouteId::DeleteDraft => vec![outdated(anything(format!("{app}/pin")))],
         RouteId::DescribeConfig => vec![anything(format!("{app}/pin:meta")).json(&json!({"tags": ["swept"]}))],
         RouteId::WriteDraft => vec![success(format!("{app}/trap")).json(&json!(true))],
-        RouteId::RollBack => vec![anything(format!("{app}/pin")).json(&json!({"toVersion": 1}))],
+        RouteId::RollBack => ["?dryRun=true", ""]
+            .into_iter()
+            .map(|query| anything(format!("{app}/pin{query}")).json(&json!({"toVersion": 1})))
+            .collect(),
         RouteId::AdminRollBack => vec![anything("").json(&json!({"namespace": app, "key": "pin", "toVersion": 2}))],
 
         RouteId::WriteNamespace => {
@@ -350,6 +353,7 @@ pub(super) fn cases(route: RouteId, site: &Site) -> Vec<Case> {
         | RouteId::ReleaseNamespace
         | RouteId::CompareValues
         | RouteId::RecordManagedKeys
+        | RouteId::RecordManualChange
         | RouteId::SubmitRequest
         | RouteId::ActOnRequest
         | RouteId::MoveRollout

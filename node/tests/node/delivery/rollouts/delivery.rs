@@ -296,3 +296,10 @@ async fn activation_in_blocked_rollout_is_not_delivered() {
         "Delivered"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dry_run_names_the_rollout_that_would_withhold_the_change() {
+    let staged = Staged::new(json!({})).await;
+    let dry_run = staged.tree.dry_run(&staged.path, changes(json!({"colour": "red"})));
+    assert_eq!(dry_run.await.json()["review"]["rollouts"], json!([staged.path]));
+}

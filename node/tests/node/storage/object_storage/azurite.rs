@@ -19,7 +19,7 @@ use super::Environment;
 use super::gateway::serve;
 use crate::harness::certificates::{TestCa, tls_client};
 
-const TOOL_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/tool");
+const TOOL_SCRIPT: &str = "../e2e/build/tool";
 pub(super) const ACCOUNT: &str = "confman";
 pub(super) const KEY: &str = "bm90LW11Y2gtb2YtYS1zZWNyZXQ=";
 /// Content of the projected service account token.
@@ -47,7 +47,7 @@ impl Azurite {
         authority.write(&authority.sign(&names), dir.path());
         std::fs::write(dir.path().join("token"), FEDERATED_TOKEN).expect("it can be written");
 
-        let mut command = Command::new(TOOL_SCRIPT);
+        let mut command = Command::new(std::fs::canonicalize(TOOL_SCRIPT).expect("the script"));
         command
             .args(["azurite", "--disableTelemetry", "--inMemoryPersistence", "--silent"])
             .args(["--skipApiVersionCheck", "--oauth", "basic"])

@@ -72,6 +72,16 @@ async fn erased_version_cannot_be_read_or_restored_under_schema() {
     admins.erase("/app", targets).await;
     admins.wait_finished().await;
 
+    // The versions after the erased ones are no secrets.
+    let id = second["id"].as_str().expect("an ID");
+    let shown = ada.get(&format!("/publish-requests/{id}")).await.json();
+    assert_eq!(shown["review"]["diff"], json!(null), "{shown}");
+    let activity = ada.get("/activity/app?key=pin").await.item_fields("keys");
+    let mut keys = activity.iter().map(|keys| &keys[0]);
+    let pin = keys.find(|it| it["after"]["version"] == 2).expect("a change");
+    assert_eq!(pin["before"]["erased"], true, "{pin}");
+    assert_eq!(pin["after"]["value"], 1, "{pin}");
+
     let way_out = "was erased, and cannot be restored; submit the value that you want";
     assert_conflict(&ada.decide(&second, "undo").await, way_out);
     for mut body in [

@@ -275,7 +275,7 @@ async fn erasure_of_large_values_needs_room_for_only_one_copy() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes; run `make small-volumes`"]
+#[ignore = "takes minutes; run `make suite NAME=small-volumes`"]
 async fn maintenance_ends_or_waits_at_each_fill_level() {
     const RESERVE: u64 = 32 << 20;
     for maintenance in [Maintenance::Erasure, Maintenance::Reencryption, Maintenance::Retention] {

@@ -106,7 +106,7 @@ impl Generator {
             if self.chance(50) {
                 self.now += 3 * MINUTE;
             }
-            let is_due = request.is_held != self.chance(10);
+            let is_due = request.is_delayed != self.chance(10);
             let publish = if is_due { Action::PublishDue } else { Action::Publish };
             self.perform(&publish(id.to_owned()));
         }
