@@ -168,6 +168,12 @@ spec:
                   Whether the namespace inherits roles, schemas and values from its ancestors. The ancestors' workflow applies
                   even if this is false. Default: true.
                 type: boolean
+              inheritRoles:
+                description: |-
+                  Whether the namespace inherits roles. If false, it still inherits values, schemas and workflow, and root admins
+                  keep their role. Changing it needs approval; see `docs/security/authorization.md`. Default: as `inherit`.
+                nullable: true
+                type: boolean
               owner:
                 description: 'Contact details of the team that owns the namespace: at most 256 bytes.'
                 maxLength: 256
@@ -660,6 +666,38 @@ spec:
                 x-kubernetes-validations:
                 - message: give exactly one of inline, ref and configMapRef
                   rule: '[has(self.inline), has(self.ref), has(self.configMapRef)].filter(given, given).size() == 1'
+              temporaryRoles:
+                description: |-
+                  Roles that end by themselves: at most 64. Granting or extending one needs approval. An entry that has ended grants
+                  nothing, and may stay.
+                items:
+                  description: A role with an end date.
+                  properties:
+                    role:
+                      description: The role to grant. An admin of `/` cannot be temporary.
+                      enum:
+                      - viewer
+                      - secretReader
+                      - editor
+                      - publisher
+                      - admin
+                      type: string
+                    subject:
+                      description: 'Who gets the role: `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME` or `key:NAME`.'
+                      maxLength: 320
+                      minLength: 1
+                      type: string
+                    until:
+                      description: When the role ends, as an RFC 3339 time such as `2027-01-15T00:00:00Z`.
+                      maxLength: 64
+                      type: string
+                  required:
+                  - role
+                  - subject
+                  - until
+                  type: object
+                maxItems: 64
+                type: array
               watch:
                 description: |-
                   Workloads and checks to watch after each publish, for applications that read over HTTP; see
@@ -1140,7 +1178,7 @@ spec:
                       description: What the deploy waits for, or what went wrong and how to go on.
                       type: string
                     state:
-                      description: How far the deploy has come. The CRD shows the text of [`DeployState`].
+                      description: How far the deploy has come.
                       enum:
                       - Pending
                       - RollingOut
@@ -1232,6 +1270,72 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              manualChanges:
+                description: The `ConfigMap`s that are paused or edited by hand, and such changes that are not in the audit log yet.
+                nullable: true
+                properties:
+                  configMaps:
+                    default: []
+                    description: The `ConfigMap`s that are paused or edited.
+                    items:
+                      description: A `ConfigMap` as the operator last saw it.
+                      properties:
+                        editedDigest:
+                          description: The digest of its content, if that was edited by hand.
+                          nullable: true
+                          type: string
+                        name:
+                          description: Name of the `ConfigMap`.
+                          type: string
+                        paused:
+                          description: Whether it is paused.
+                          type: boolean
+                      required:
+                      - name
+                      - paused
+                      type: object
+                    type: array
+                  unaudited:
+                    default: []
+                    description: The changes that are not in the audit log yet, oldest first, as while the nodes are unreachable.
+                    items:
+                      description: One pause, unpause or hand edit.
+                      properties:
+                        action:
+                          description: '`Paused`, `Unpaused` or `Edited`.'
+                          enum:
+                          - Paused
+                          - Unpaused
+                          - Edited
+                          type: string
+                        configMap:
+                          description: Name of the `ConfigMap`.
+                          type: string
+                        fieldManager:
+                          description: The tool that made it, if the `managedFields` tell.
+                          nullable: true
+                          type: string
+                        keys:
+                          description: The names of the edited keys.
+                          items:
+                            type: string
+                          type: array
+                        repeats:
+                          description: How many earlier changes of this kind it also stands for, because too many were waiting.
+                          format: uint32
+                          minimum: 0.0
+                          nullable: true
+                          type: integer
+                        seenAt:
+                          description: When the operator saw it, in RFC 3339.
+                          type: string
+                      required:
+                      - action
+                      - configMap
+                      - seenAt
+                      type: object
+                    type: array
+                type: object
               observedGeneration:
                 description: The `metadata.generation` that this status describes.
                 format: int64
@@ -3152,6 +3256,8 @@ spec:
         - spec
         title: ConfigNamespace
         type: object
+    selectableFields:
+    - jsonPath: .spec.path
     served: true
     storage: true
     subresources:
@@ -3687,6 +3793,8 @@ spec:
         - spec
         title: ConfigSet
         type: object
+    selectableFields:
+    - jsonPath: .spec.namespaceRef.name
     served: true
     storage: true
     subresources:
@@ -4543,12 +4651,12 @@ spec:
                 properties:
                   consoleUrl:
                     description: |-
-                      External URL of the nodes, such as `https://confman.example.com`. Slack and Teams messages use it to link to the
-                      console.
+                      External URL of the nodes, such as `https://confman.example.com` or `https://example.com/confman`. Slack and Teams
+                      messages use it to link to the console.
                     maxLength: 300
                     minLength: 1
                     nullable: true
-                    pattern: ^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/|/ui/?)?$
+                    pattern: ^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._~-]+)*/?$
                     type: string
                   egressProxy:
                     description: |-
@@ -7270,6 +7378,7 @@ spec:
         - message: nobody reviews a request that was made on their own behalf
           rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.onBehalfOf) || self.status.reviews.all(r, r.decision in [''Withdraw'', ''Publish'', ''Undo''] || !(r.reviewer in self.spec.onBehalfOf))'
     selectableFields:
+    - jsonPath: .spec.namespaceRef.name
     - jsonPath: .status.archived
     served: true
     storage: true
@@ -7554,7 +7663,7 @@ rules:
   - apiGroups: [""]
     resources: [limitranges]
     verbs: [list]
-  # Lets the holders of Confman roles port-forward to the nodes. RBAC lets the operator grant only what it holds itself.
+  # Lets the holders of Confman roles reach the nodes and log in. RBAC lets the operator grant only what it holds itself.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [roles, rolebindings]
     verbs: [get, create, patch]
@@ -7564,6 +7673,12 @@ rules:
   - apiGroups: [""]
     resources: [pods/portforward]
     verbs: [get, create]
+  - apiGroups: [confman.io]
+    resources: [confmanlogins]
+    verbs: [create]
+  - apiGroups: [confman.io]
+    resources: [confmanlogins/status]
+    verbs: [patch]
 ---
 # Source: confman/templates/operator-rbac.yaml
 # What the operator needs in a Kubernetes namespace that paths are delegated to, each only where it is used: to write
@@ -7826,8 +7941,8 @@ rules:
     verbs: [patch]
 ---
 # Source: confman/templates/roles.yaml
-# Lets `kubectl confman` port-forward to the nodes; bind it in the cluster's Kubernetes namespace. The operator grants the same to
-# users and groups that hold a Confman role, unless grantPortForward is false. The nodes decide what a user may see.
+# Lets `kubectl confman` reach the nodes and log in, and shows no value; bind it in the cluster's Kubernetes namespace. The operator
+# grants the same to users and groups that hold a Confman role, unless grantPortForward is false. The nodes decide what a user may see.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

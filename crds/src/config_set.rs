@@ -29,6 +29,7 @@ with_options! {
         status = "ConfigSetStatus",
         shortname = "cset",
         category = "confman",
+        selectable = ".spec.namespaceRef.name",
         printcolumn = r#"{"name":"Namespace","type":"string","jsonPath":".spec.namespaceRef.name"}"#,
         printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.summary.ready"}"#,
         printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.summary.reason"}"#,

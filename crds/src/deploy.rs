@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub struct DeployStatus {
     /// Name of the `ConfigMap`.
     pub config_map_name: String,
-    /// How far the deploy has come. The CRD shows the text of [`DeployState`].
+    /// How far the deploy has come.
     pub state: DeployState,
     /// What the deploy waits for, or what went wrong and how to go on.
     pub message: String,

@@ -34,6 +34,7 @@ mod deploy;
 mod identity;
 mod login;
 pub mod manifest;
+mod manual_changes;
 mod namespace;
 mod network;
 mod operation;
@@ -66,9 +67,10 @@ pub use delegation::Delegation;
 pub use deploy::{DeployState, DeployStatus};
 pub use identity::{ConsoleClient, Forge, ForgeKind, Humans, Identity, IdentityPreset, Issuer, IssuerSubjects};
 pub use login::{ConfmanLogin, ConfmanLoginSpec, ConfmanLoginStatus, LoginUser};
+pub use manual_changes::{ManualAction, ManualChange, ManualChanges, ManualState};
 pub use namespace::{
     ClusterRef, ConfigNamespace, ConfigNamespaceSpec, ConfigNamespaceStatus, Connection, DeletionPolicy, HeldConfigMap,
-    PendingGovernance, Roles,
+    PendingGovernance, RoleName, Roles, TemporaryRole,
 };
 pub use network::{EgressProxy, NetworkSettings};
 pub use operation::{
@@ -92,7 +94,7 @@ pub use rollout_status::{
 };
 pub use summary::StatusSummary;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
-pub use validation::validate;
+pub use validation::{invalid_fields, validate};
 pub use webhook::{Webhook, WebhookEvent, WebhookFormat, WebhookSecretRef};
 pub use workflow::{
     Channel, Freeze, HistoryRetention, PublishMode, RollbackMode, Schema, SchemaConfigMapRef, SchemaReference,

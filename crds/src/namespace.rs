@@ -32,6 +32,7 @@ use crate::workflow::{Freeze, HistoryRetention, Schema, Workflow};
     status = "ConfigNamespaceStatus",
     shortname = "cns",
     category = "confman",
+    selectable = ".spec.path",
     printcolumn = r#"{"name":"Path","type":"string","jsonPath":".spec.path"}"#,
     printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.summary.ready"}"#,
     printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.summary.reason"}"#,
@@ -74,11 +75,20 @@ pub struct ConfigNamespaceSpec {
     /// even if this is false. Default: true.
     #[serde(default = "default_inherit")]
     pub inherit: bool,
+    /// Whether the namespace inherits roles. If false, it still inherits values, schemas and workflow, and root admins
+    /// keep their role. Changing it needs approval; see `docs/security/authorization.md`. Default: as `inherit`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inherit_roles: Option<bool>,
     /// Role assignments: at most 256 subjects in all, each `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME`
     /// or `key:NAME`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub roles: Option<Roles>,
+    /// Roles that end by themselves: at most 64. Granting or extending one needs approval. An entry that has ended grants
+    /// nothing, and may stay.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 64), dive)]
+    pub temporary_roles: Vec<TemporaryRole>,
     /// Approval rules for changes; see `docs/concepts/approvals.md`. Default: inherited from the parent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
@@ -189,6 +199,36 @@ pub struct Roles {
     pub admin: Vec<String>,
 }
 
+/// A role with an end date.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+#[garde(allow_unvalidated)]
+pub struct TemporaryRole {
+    /// The role to grant. An admin of `/` cannot be temporary.
+    pub role: RoleName,
+    /// Who gets the role: `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME` or `key:NAME`.
+    #[garde(length(chars, min = 1, max = 320))]
+    pub subject: String,
+    /// When the role ends, as an RFC 3339 time such as `2027-01-15T00:00:00Z`.
+    #[schemars(length(max = 64))]
+    pub until: String,
+}
+
+/// The role to grant: `viewer`, `secretReader`, `editor`, `publisher` or `admin`. An admin of `/` cannot be temporary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum RoleName {
+    /// Reads published values.
+    Viewer,
+    /// Reads published values, including secrets.
+    SecretReader,
+    /// Reads, and submits changes.
+    Editor,
+    /// Reads, submits and reviews.
+    Publisher,
+    /// Also changes roles and workflow.
+    Admin,
+}
+
 /// The observed state of a config namespace.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -242,6 +282,9 @@ pub struct ConfigNamespaceStatus {
     /// The `ConfigMap`s that stay as they are, because their content is not from this cluster's history, as after a restore.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub held_config_maps: Vec<HeldConfigMap>,
+    /// The `ConfigMap`s that are paused or edited by hand, and such changes that are not in the audit log yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub manual_changes: Option<crate::manual_changes::ManualChanges>,
     /// The progress of each projection that has a `rollout`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]

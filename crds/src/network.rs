@@ -24,10 +24,10 @@ pub struct NetworkSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub egress_proxy: Option<EgressProxy>,
-    /// External URL of the nodes, such as `https://confman.example.com`. Slack and Teams messages use it to link to the
-    /// console.
+    /// External URL of the nodes, such as `https://confman.example.com` or `https://example.com/confman`. Slack and Teams
+    /// messages use it to link to the console.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(regex(pattern = r"^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/|/ui/?)?$"))]
+    #[schemars(regex(pattern = r"^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._~-]+)*/?$"))]
     #[garde(length(chars, min = 1, max = 300))]
     pub console_url: Option<String>,
 }

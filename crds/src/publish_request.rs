@@ -28,6 +28,7 @@ with_options! {
         status = "PublishRequestStatus",
         shortname = "cpr",
         category = "confman",
+        selectable = ".spec.namespaceRef.name",
         selectable = ".status.archived",
         printcolumn = r#"{"name":"Namespace","type":"string","jsonPath":".spec.namespaceRef.name"}"#,
         printcolumn = r#"{"name":"Key","type":"string","jsonPath":".spec.key"}"#,

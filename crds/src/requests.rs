@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use garde::Validate;
+use jiff::{Span, SpanRelativeTo};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -40,17 +41,9 @@ pub struct Requests {
 impl Requests {
     /// Parses `ttlAfterFinished`. `None` means keep forever: the field is unset or malformed.
     pub fn ttl(&self) -> Option<Duration> {
-        let text = self.ttl_after_finished.as_deref()?;
-        let number = text.trim_end_matches(['s', 'm', 'h', 'd']);
-        let unit_seconds: u64 = match text.strip_prefix(number)? {
-            "s" => 1,
-            "m" => 60,
-            "h" => 3_600,
-            "d" => 86_400,
-            _ => return None,
-        };
-        let number: u32 = number.parse().ok()?;
-        Some(Duration::from_secs(u64::from(number) * unit_seconds))
+        let span: Span = self.ttl_after_finished.as_deref()?.parse().ok()?;
+        let duration = span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?;
+        Duration::try_from(duration).ok()
     }
 }
 
@@ -67,9 +60,9 @@ mod tests {
             requests.ttl().map(|ttl| ttl.as_secs())
         };
         assert_eq!(
-            ["90s", "5m", "72h", "30d"].map(seconds),
-            [90, 300, 259_200, 2_592_000].map(Some)
+            ["90s", "5m", "72h", "30d", "999999d"].map(seconds),
+            [90, 300, 259_200, 2_592_000, 86_399_913_600].map(Some)
         );
-        assert_eq!(["", "5", "h", "5w", "5hh", "-1h", "1.5h"].map(seconds), [None; 7]);
+        assert_eq!(["", "5", "h", "5hh", "-1h"].map(seconds), [None; 5]);
     }
 }

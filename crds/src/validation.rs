@@ -11,11 +11,28 @@ const MAX_ERRORS: usize = 8;
 /// Validates `value`, found at the path `field` (such as `spec`) of an object. The error names up to `MAX_ERRORS`
 /// invalid fields by their path in the manifest.
 pub fn validate(field: &str, value: &impl Validate<Context = ()>) -> Result<(), String> {
-    value.validate().map_err(|report| {
-        let errors = report.iter().take(MAX_ERRORS);
-        let errors = errors.map(|(path, error)| format!("{field}.{}: {error}", to_json_path(&path.to_string())));
-        errors.collect::<Vec<_>>().join("; ")
-    })
+    let errors = invalid_fields(field, value);
+    if errors.is_empty() {
+        return Ok(());
+    }
+    let errors: Vec<_> = errors
+        .iter()
+        .map(|(path, detail)| format!("{path}: {detail}"))
+        .collect();
+    Err(errors.join("; "))
+}
+
+/// Lists the fields that [`validate`] names, each with what is wrong with it.
+pub fn invalid_fields(field: &str, value: &impl Validate<Context = ()>) -> Vec<(String, String)> {
+    let Err(report) = value.validate() else {
+        return Vec::new();
+    };
+    let mut errors = Vec::new();
+    for (path, error) in report.iter().take(MAX_ERRORS) {
+        let path = to_json_path(&path.to_string());
+        errors.push((format!("{field}.{path}"), error.to_string()));
+    }
+    errors
 }
 
 /// Converts a path of Rust field names to their serialized names.

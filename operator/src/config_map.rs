@@ -5,9 +5,11 @@
 pub(crate) mod adopted;
 pub(crate) mod backup;
 pub(crate) mod content;
+pub(crate) mod deleted;
 pub(crate) mod first_values;
 mod hand_over;
 pub(crate) mod hold;
+pub(crate) mod manual_changes;
 pub(crate) mod plan;
 pub(crate) mod release;
 pub(crate) mod source;
@@ -97,8 +99,8 @@ async fn is_orphan(object: &ConfigNamespace, existing: &ConfigMap, context: &Con
     Ok(found.is_none())
 }
 
-/// Executes a planned write, and publishes an Event if it reverts a manual edit. Returns the stored `ConfigMap`, if it
-/// was written.
+/// Executes a planned write. If that reverts a manual edit, it audits the edit and publishes an Event. Returns the stored
+/// `ConfigMap`, if it was written.
 pub(crate) async fn write(
     object: &ConfigNamespace,
     write: ConfigMapWrite,
@@ -108,6 +110,9 @@ pub(crate) async fn write(
         write,
         ConfigMapWrite::Store { reverts_edit: true, .. } | ConfigMapWrite::Recreate(_)
     );
+    if reverts_edit {
+        Box::pin(manual_changes::audit_before_revert(object, context)).await?;
+    }
     let written = Box::pin(writer_for(object, context).write(write)).await;
     let stored = written.map_err(Error::kubernetes("write a ConfigMap"))?;
     if let Some(stored) = stored.as_ref().filter(|_| reverts_edit) {

@@ -37,7 +37,7 @@ pub(crate) enum Reason {
     // Rejections by the nodes that the operator acts on.
     NewerClusterVersion, NotDelegated, RolloutRefused, StaleGovernanceStamp, StampKeyExpired, UnknownStampKey,
     ValidationFailed, PlainSecretInObject, LooseningNeedsApproval, KeyNotFound, KeyInherited, VerdictOutdated,
-    NotSealed,
+    NotSealed, NamespaceDeleted,
     /// An unknown code, from a node or a stored status. Only parsing creates this variant, so it never duplicates a
     /// named one.
     #[strum(default)]

@@ -19,6 +19,15 @@ pub(crate) use self::workloads::{
 };
 pub(crate) use crate::telemetry::metrics::RolloutPhase;
 
+/// Begins the sentence of a failure that says why no change is undone.
+pub(crate) const NOTHING_UNDONE: &str = "Nothing is undone";
+
+/// Cuts `message` off before that sentence. A status stores a failure as one text, and has no field for its parts.
+pub(crate) fn without_undo_note(message: &str) -> &str {
+    let parts = message.split_once(&format!(". {NOTHING_UNDONE}"));
+    parts.map_or(message, |(cause, _)| cause)
+}
+
 /// Converts a log index, term or version to the signed integer that a status stores, saturating at `i64::MAX`.
 pub(crate) fn saturating_i64(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)

@@ -2,6 +2,7 @@
 
 mod abandoned_copies;
 mod archive_check;
+mod deleted_paths;
 mod ending_grants;
 pub(crate) mod expiry;
 mod finished_requests;

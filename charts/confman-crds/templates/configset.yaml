@@ -526,6 +526,8 @@ spec:
         - spec
         title: ConfigSet
         type: object
+    selectableFields:
+    - jsonPath: .spec.namespaceRef.name
     served: true
     storage: true
     subresources:

@@ -847,12 +847,12 @@ spec:
                 properties:
                   consoleUrl:
                     description: |-
-                      External URL of the nodes, such as `https://confman.example.com`. Slack and Teams messages use it to link to the
-                      console.
+                      External URL of the nodes, such as `https://confman.example.com` or `https://example.com/confman`. Slack and Teams
+                      messages use it to link to the console.
                     maxLength: 300
                     minLength: 1
                     nullable: true
-                    pattern: ^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/|/ui/?)?$
+                    pattern: ^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9._~-]+)*/?$
                     type: string
                   egressProxy:
                     description: |-

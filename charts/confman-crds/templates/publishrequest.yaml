@@ -899,6 +899,7 @@ spec:
         - message: nobody reviews a request that was made on their own behalf
           rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.onBehalfOf) || self.status.reviews.all(r, r.decision in [''Withdraw'', ''Publish'', ''Undo''] || !(r.reviewer in self.spec.onBehalfOf))'
     selectableFields:
+    - jsonPath: .spec.namespaceRef.name
     - jsonPath: .status.archived
     served: true
     storage: true

@@ -133,7 +133,7 @@ rules:
     verbs: [list]
   {{- /* `helm upgrade --reuse-values` leaves a new value unset. */}}
   {{- if ne (toString .Values.grantPortForward) "false" }}
-  # Lets the holders of Confman roles port-forward to the nodes. RBAC lets the operator grant only what it holds itself.
+  # Lets the holders of Confman roles reach the nodes and log in. RBAC lets the operator grant only what it holds itself.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [roles, rolebindings]
     verbs: [get, create, patch]
@@ -143,6 +143,7 @@ rules:
   - apiGroups: [""]
     resources: [pods/portforward]
     verbs: [get, create]
+  {{- include "confman.loginRules" . | nindent 2 }}
   {{- end }}
 ---
 # What the operator needs in a Kubernetes namespace that paths are delegated to, each only where it is used: to write

@@ -122,8 +122,8 @@ rules:
   {{- include "confman.eventRules" . | nindent 2 }}
   {{- include "confman.loginRules" . | nindent 2 }}
 ---
-# Lets `kubectl confman` port-forward to the nodes; bind it in the cluster's Kubernetes namespace. The operator grants the same to
-# users and groups that hold a Confman role, unless grantPortForward is false. The nodes decide what a user may see.
+# Lets `kubectl confman` reach the nodes and log in, and shows no value; bind it in the cluster's Kubernetes namespace. The operator
+# grants the same to users and groups that hold a Confman role, unless grantPortForward is false. The nodes decide what a user may see.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

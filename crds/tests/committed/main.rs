@@ -48,7 +48,7 @@ const KUBERNETES_TYPES: [(&str, &str); 2] = [
 const REFUSED_FIELDS: [&str; 2] = ["defaults.workflow.approvers", "defaults.workflow.pullRequests"];
 
 fn assert_committed(file: &str, generated: &str) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file);
+    let path = Path::new("..").join(file);
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
         std::fs::write(&path, generated).expect("the file is written");
     }

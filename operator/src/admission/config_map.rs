@@ -171,7 +171,7 @@ async fn read_surroundings(lookup: &ApiServerLookup, namespace: &str) -> Result<
     match read {
         Ok((lease, namespace, users)) => Ok(Surroundings {
             users,
-            is_operator_running: lease.is_some_and(|lease| lease::is_held(&lease, Timestamp::now())),
+            is_operator_running: lease.is_some_and(|lease| lease::has_holder(&lease, Timestamp::now())),
             has_canary_label: namespace
                 .labels()
                 .get(CANARY_LABEL)

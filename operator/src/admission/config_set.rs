@@ -5,7 +5,7 @@
 //! keys to prune (`deletes`). The operator later creates the request from it. To renew an edit is to stamp it again in
 //! its author's name with other `deletes`, as when a pruned key turns out to have moved to another set.
 
-use confman_api::config_set::{NewEdit, WriteKind, request_name};
+use confman_api::config_set::{NewEdit, SetWrite, request_name};
 use confman_api::ids::{ClusterId, Timestamp};
 use confman_api::setting_name::show_keys;
 use confman_api::stamp::{RequesterStatement, StampedUser};
@@ -45,18 +45,18 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     validate("spec", &new.spec)?;
     let username = &request.user_info.username;
     let kind = config_set::find_write_kind(stored.as_ref(), &new, username, signer::now())?;
-    if !matches!(kind, WriteKind::Unchanged) {
+    if !matches!(kind, SetWrite::Unchanged) {
         request.warnings.lock().extend(edit_warnings(stored.as_ref(), &new));
     }
     let edit = match (kind, stored) {
         // `find_write_kind` sees no new edit in a renewal, which changes only `spec.edit`.
-        (WriteKind::Unchanged, Some(stored)) if is_renewal(&stored, &new) => {
+        (SetWrite::Unchanged, Some(stored)) if is_renewal(&stored, &new) => {
             Some(renew_edit(admission, request, &stored, &new).await?)
         }
-        (WriteKind::Unchanged, stored) => stored.and_then(|stored| stored.spec.edit),
+        (SetWrite::Unchanged, stored) => stored.and_then(|stored| stored.spec.edit),
         // The set lists nothing and does not prune, so there is nothing to request.
-        (WriteKind::Empty, _) => None,
-        (WriteKind::Edit(edit), _) => Some(stamp_edit(admission, request, &new, edit).await?),
+        (SetWrite::Empty, _) => None,
+        (SetWrite::Edit(edit), _) => Some(stamp_edit(admission, request, &new, edit).await?),
     };
     Ok(match edit {
         edit if edit == new.spec.edit => Vec::new(),

@@ -1,8 +1,8 @@
 //! Parses and rotates the contents of the stamp key Secret.
 //!
-//! Admission 0.1 signed for any caller with the keys in `keys.json`. A key that appears there counts as *exposed*: it
-//! is replaced at once, and clusters receive a signed statement that retires it. Current keys are in a Secret entry
-//! that 0.1 does not read.
+//! Admission 0.1 signed for any caller with the keys in `keys.json`. A key that appears there may have signed anything,
+//! so it is replaced at once, and clusters receive a signed statement that retires it. Current keys are in a Secret
+//! entry that 0.1 does not read.
 
 use std::collections::BTreeMap;
 

@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn every_metric_is_documented() {
-        let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
+        let page = "../docs/reference/metrics.md";
         let page = std::fs::read_to_string(page).expect("the page is there");
         let exposition = render_all_metrics();
         let names: Vec<_> = exposition

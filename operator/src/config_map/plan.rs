@@ -2,8 +2,7 @@
 //!
 //! `owner` is the `ConfigNamespace`, and `files` are its published values as the nodes render them. `Standing` sums up
 //! what the `ConfigMap`'s labels and annotations and the owner's status say: whose it is, how far its adoption has
-//! come, and whether it is paused. A deploy is an edit of an adopted `ConfigMap` by a tool such as Helm. While it is
-//! pending, only a copy of that (`shared`) `ConfigMap` has it.
+//! come, and whether it is paused. While a deploy is pending, only a copy of that (`shared`) `ConfigMap` has it.
 //!
 //! The operator annotates a projection with the digest of the content that it has written, with the log index
 //! (revision) of those values, and with the cluster and path that they are from. `hold.rs` calls a `ConfigMap` foreign
@@ -40,7 +39,7 @@ pub(crate) enum ConfigMapWrite {
     /// Replace `map` if it has a resource version, and otherwise create it.
     Store {
         map: Box<ConfigMap>,
-        /// Whether this reverts a manual edit, rather than delivering new values.
+        /// Whether this overwrites a manual edit.
         reverts_edit: bool,
     },
     /// Delete and recreate the `ConfigMap`, because someone has made it immutable.
@@ -188,9 +187,8 @@ pub(crate) fn plan_write(
         return Ok(ConfigMapWrite::UpToDate);
     }
 
-    let digest = |map: &ConfigMap| map.annotations().get(PROJECTION_DIGEST_ANNOTATION).cloned();
-    // The same digest means that the published values have not changed, so someone has edited the content.
-    let reverts_edit = !has_same_files && digest(&desired) == digest(existing);
+    let has_digest = existing.annotations().contains_key(PROJECTION_DIGEST_ANNOTATION);
+    let reverts_edit = !has_same_files && has_digest && is_edited(existing);
     desired.annotations_mut().extend([revision]);
 
     // An immutable `ConfigMap` cannot get other content, so it is replaced.
@@ -380,6 +378,11 @@ mod tests {
         assert!(
             matches!(replan(&files(7, "blue"), &more), Ok(ConfigMapWrite::Store { map, reverts_edit: true }) if map.data == projected(7, "blue").data)
         );
+        let with_publish = replan(&files(9, "red"), &more);
+        assert!(matches!(
+            with_publish,
+            Ok(ConfigMapWrite::Store { reverts_edit: true, .. })
+        ));
         let mut frozen = projected(7, "blue");
         frozen.immutable = Some(true);
         frozen.metadata.uid = Some("u".to_owned());

@@ -29,7 +29,7 @@ use crate::runtime::context::Context;
 
 /// For this long, an unchanged `ConfigMap` is not read again. It is shorter than the namespace controller's resync
 /// interval, so that a resync repairs drift that the watch has missed.
-const MAX_CACHE_AGE: Duration = Duration::from_mins(4);
+pub(super) const MAX_CACHE_AGE: Duration = Duration::from_mins(4);
 
 /// Writes the published values to the active projections of `object`, and nothing else. A reconcile must follow: it
 /// reports problems, retries failures, and handles an object that has changed or has no active projections yet.
@@ -106,11 +106,12 @@ pub(crate) async fn sync_config_map(
         let annotations = cached.metadata.annotations.as_ref();
         if annotations.and_then(|all| all.get(PROJECTION_DIGEST_ANNOTATION)) != Some(&content_digest(files)) {
             // The write replaces all content, so the metadata is enough. Its resource version makes the write fail if
-            // the `ConfigMap` has changed since.
-            let existing = ConfigMap {
+            // the `ConfigMap` has changed since. With the digest, its missing content would look like an edit.
+            let mut existing = ConfigMap {
                 metadata: cached.metadata,
                 ..ConfigMap::default()
             };
+            existing.annotations_mut().remove(PROJECTION_DIGEST_ANNOTATION);
             match write_and_cache(owner, name, files, Some(existing), synced, context).await {
                 Err(error) if is_stale_write(&error) => {}
                 result => return result,

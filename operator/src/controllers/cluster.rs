@@ -114,6 +114,12 @@ async fn report_stall(
 async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Result<Action, Error> {
     let observed = Box::pin(observe::observe(cluster, context)).await?;
     let plan = plan::plan(&observed);
+    // What is missing may have been deleted with the cluster, and must then not come back.
+    if !plan.steps.is_empty() && observe::is_deleted(cluster, context).await? {
+        context.forget(&observed.uid());
+        return Ok(Action::await_change());
+    }
+
     let result = match execute::execute(&plan, &observed, context).await {
         Ok(result) => result,
         Err(error) => {

@@ -86,14 +86,16 @@ pub(crate) async fn run(
 
     let (sets, backoffs) = (controller.store(), context.backoffs.clone());
     // A change of a `ConfigNamespace` triggers only those of its sets whose status it can change: those whose delivery
-    // is unfinished, all if pods are crash-looping, those that were published to another path, and those in backoff,
-    // which may be waiting for it.
+    // is unfinished, all if pods are crash-looping or the path is deleted, those that were published to another path,
+    // and those in backoff, which may be waiting for it.
     let namespace_dependents = move |namespace: &ConfigNamespace| {
         let is_crash_looping = delivery::crash_looping_revisions(namespace).is_some();
+        let is_deleted = observe::find_deletion(namespace).is_some();
         watches::object_refs(&sets.state_filter(|set| {
             set.targets_namespace(namespace.metadata.namespace.as_ref(), &namespace.name_any())
                 && (set.status.is_delivering
                     || is_crash_looping
+                    || is_deleted
                     || set
                         .status
                         .published_path
@@ -147,9 +149,10 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
         // The set is deleted or terminating.
         return Ok(Some(RESYNC_INTERVAL));
     };
-    // An unchanged set stays `Ready` while its cluster is down. If `waits_for` is true, the set is reconciled when the
-    // cluster is back, and needs no retry.
-    if observed.is_at_rest_in_outage() && observed.cluster.iter().any(|cluster| context.waits_for(cluster)) {
+    // If `waits_for` is true, the set is reconciled when its cluster is back, however long its backoff has grown. An
+    // unchanged set stays `Ready` meanwhile, and needs no retry.
+    let awaits_cluster = observed.is_unreachable() && observed.cluster.iter().any(|cluster| context.waits_for(cluster));
+    if awaits_cluster && observed.is_at_rest() {
         return Ok(Some(RESYNC_INTERVAL));
     }
 

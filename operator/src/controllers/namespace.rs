@@ -11,7 +11,9 @@
 //! such as those of new objects, so that they do not delay an edit of another object.
 
 mod adoption;
+mod ancestors;
 mod connection;
+mod deleted;
 mod execute;
 mod failed_deploys;
 mod first_values;
@@ -41,6 +43,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::model::{ClusterView, DeclareResult, Plan, is_ready_and_current};
 use self::sync::SyncResult;
+use crate::config_map::manual_changes;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
@@ -86,6 +89,11 @@ pub(crate) async fn run(
         };
         watches::object_refs(&store.state_filter(is_affected))
     };
+    let waking = ancestors::woken_descendants(&context).for_each(|descendant| {
+        context.backlog.push(&descendant);
+        std::future::ready(())
+    });
+
     let (store, (trigger, dispatched)) = (controller.store(), futures::channel::mpsc::unbounded());
     let reconciling = controller
         .reconcile_on(dispatched)
@@ -101,6 +109,7 @@ pub(crate) async fn run(
         });
     tokio::select! {
         () = reconciling => {}
+        () = waking => {}
         () = context.backlog.dispatch(&store, &trigger) => {}
         () = connection::follow_offers(&context) => {}
         () = Box::pin(failed_deploys::keep_reporting(&context)) => {}
@@ -201,6 +210,10 @@ async fn reconcile_namespace(
     context: &Context,
 ) -> Result<(Requeue, Option<Duration>), Error> {
     let (observed, client) = observe::observe(object, context).await?;
+    let reachable = client
+        .as_ref()
+        .filter(|_| matches!(observed.view, ClusterView::Namespaces(..)));
+    Box::pin(manual_changes::audit_changes(object, reachable, context)).await;
     let mut plan = plan::plan(&observed);
     let (result, signing_error) = match execute::execute(&plan, &observed, client.as_ref(), context).await {
         Err(Error::Unsigned { reason, message }) => {
@@ -212,6 +225,13 @@ async fn reconcile_namespace(
         }
         result => (result?, None),
     };
+
+    if let DeclareResult::Rejected(cause) = &result
+        && cause.reason == Reason::NamespaceDeleted
+    {
+        Box::pin(deleted::wind_down(&observed, cause, context)).await?;
+        return Ok((Requeue::After(Some(RESYNC_INTERVAL)), None));
+    }
 
     // Defer a sync error, so that the result of the declaration still reaches the status.
     let sync_result = sync::sync_namespace(&observed, &result, client.as_ref(), context).await;
@@ -277,7 +297,9 @@ async fn reconcile_namespace(
     // An unchanged, ready object needs no retries while its cluster is down. If `waits_for` is true, it is reconciled
     // when the cluster is back.
     let is_at_rest = is_unreachable && is_ready_and_current(object);
-    let requeue = if is_at_rest && context.waits_for(&ClusterNames::referred_to_by(object)) {
+    // Nor does one that its ancestor will wake.
+    let awaits_ancestor = matches!(&plan, Plan::Wait(cause) if cause.reason == Reason::AncestorNotDeclared);
+    let requeue = if awaits_ancestor || (is_at_rest && context.waits_for(&ClusterNames::referred_to_by(object))) {
         Requeue::After(Some(resync_delay))
     } else if is_waiting {
         Requeue::Backoff

@@ -7,7 +7,7 @@
 //!
 //! A finished request is then archived, and leaves the watch.
 //!
-//! The *view* is the request as the nodes have recorded it, and a `RequestSummary` is the reduced object in the watch
+//! `view` is the request as the nodes have recorded it, and a `RequestSummary` is the reduced object in the watch
 //! cache. A request is *final* once it is published or closed, and *delivering* while a rollout may still change its
 //! `Delivered` condition. It is *synced* if `synced_requests` remembers the resource version and the view for which its
 //! status was computed. A reconcile is skipped while both stay the same.

@@ -11,10 +11,10 @@
 //! A `ConfigNamespace` has three kinds of settings for this. `spec.rollout` stages a change over pods, HTTP readers or
 //! descendants. The `rollout` of a projection gives each stage a `ConfigMap` of its own. `spec.watch` has no stages,
 //! and only monitors. `status.rollout`, `status.projections` and `status.watch` are the accepted copies of these
-//! settings, not progress. The progress of all three kinds is in `status.watchProgress`, despite its name, and
-//! `status.rollouts` has one entry for each projection that is rolled out.
+//! settings, not progress. The progress of all three kinds is in `status.watchProgress`, and `status.rollouts` has one
+//! entry for each projection that is rolled out.
 //!
-//! The ledger's *scope* says which of the three kinds it runs. Where it lacks the projections' rollouts or the watch,
+//! The ledger's scope says which of the three kinds it runs. Where it lacks the projections' rollouts or the watch,
 //! [`handover`] has the nodes take them over. This controller also runs the deploy controller, which handles edits of
 //! adopted `ConfigMap`s by Helm and similar tools.
 

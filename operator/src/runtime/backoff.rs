@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use confman_api::ids::Timestamp;
 
 use crate::error::Error;
@@ -51,7 +52,7 @@ impl Backoffs {
 
     fn advance(&self, max_delay: Duration, uid: &str, was_error: bool) -> Duration {
         self.by_uid.update(uid, |state| {
-            let delay = backoff_delay(state.count, max_delay, random_jitter());
+            let delay = backoff_delay(state.count, max_delay);
             *state = BackoffState {
                 count: state.count.saturating_add(1),
                 was_error,
@@ -77,19 +78,16 @@ impl Backoffs {
     }
 }
 
-/// Returns the delay after `failures` earlier failures, up to `max_delay`. A `jitter` of 0 to 255 shortens it by up to
-/// a fifth.
-fn backoff_delay(failures: u32, max_delay: Duration, jitter: u8) -> Duration {
-    let doubled = INITIAL_DELAY.saturating_mul(1 << failures.min(16));
-    let full = doubled.min(max_delay);
-    full.saturating_sub(full / 5 * u32::from(jitter) / 255)
-}
-
-fn random_jitter() -> u8 {
-    let mut byte = [0];
-    // If randomness is unavailable, the jitter is zero.
-    let _ = getrandom::fill(&mut byte);
-    byte[0]
+/// Returns the delay after `failures` earlier failures, up to `max_delay`. Jitter shortens it by up to a half.
+fn backoff_delay(failures: u32, max_delay: Duration) -> Duration {
+    // The library's jitter adds up to as much again, even beyond its maximum.
+    let mut delays = ExponentialBuilder::new()
+        .with_min_delay(INITIAL_DELAY / 2)
+        .with_max_delay(max_delay / 2)
+        .with_jitter()
+        .without_max_times()
+        .build();
+    delays.nth(failures.min(16) as usize).unwrap_or(max_delay)
 }
 
 /// Returns the delay until one second after `time`, which allows for the nodes' clocks to lag. `None` if that moment
@@ -106,12 +104,10 @@ mod tests {
 
     #[test]
     fn delays_double_up_to_five_minutes() {
-        let seconds: Vec<_> = [0, 1, 2, 7, 8, 9, 1000]
-            .map(|failures| backoff_delay(failures, MAX_DELAY, 0).as_secs())
-            .into();
-        assert_eq!(seconds, [1, 2, 4, 128, 256, 300, 300]);
-        assert_eq!(backoff_delay(0, MAX_DELAY, 255), Duration::from_millis(800));
-        assert_eq!(backoff_delay(1000, MAX_DELAY, 255), Duration::from_mins(4));
+        for (failures, seconds) in [(0, 1), (1, 2), (2, 4), (8, 256), (9, 300), (1000, 300)] {
+            let (delay, longest) = (backoff_delay(failures, MAX_DELAY), Duration::from_secs(seconds));
+            assert!((longest / 2..=longest).contains(&delay), "{failures}: {delay:?}");
+        }
     }
 
     #[test]
@@ -148,7 +144,7 @@ mod tests {
     fn success_resets_backoff() {
         let backoffs = Backoffs::default();
         assert!(backoffs.next_delay("a") <= Duration::from_secs(1));
-        assert!(backoffs.next_delay("a") > Duration::from_secs(1));
+        assert!(backoffs.next_delay("a") >= Duration::from_secs(1));
         assert!(backoffs.next_delay("b") <= Duration::from_secs(1));
         backoffs.reset("a");
         assert_eq!(["a", "b"].map(|uid| backoffs.retry_count(uid)), [0, 1]);

@@ -271,7 +271,7 @@ mod tests {
             ),
         ];
         let conditions = forms.map(|(form, desired)| (form, merge(&[], &desired, Some(1), &at)));
-        let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
+        let directory = std::fs::canonicalize("../e2e/pods/recorded").expect("the folder");
         insta::with_settings!({snapshot_path => directory, prepend_module_to_snapshot => false}, {
             insta::assert_yaml_snapshot!("conditions", std::collections::BTreeMap::from(conditions));
         });

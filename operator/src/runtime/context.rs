@@ -193,7 +193,7 @@ impl Context {
     }
 
     /// Returns every cache that is keyed by object UID.
-    fn uid_caches(&self) -> [&dyn Forget; 13] {
+    fn uid_caches(&self) -> [&dyn Forget; 14] {
         [
             &self.backoffs.by_uid,
             &self.reconcile_log.by_uid,
@@ -206,6 +206,7 @@ impl Context {
             &self.prometheus.by_cluster,
             &self.projections.active,
             &self.projections.synced,
+            &self.projections.unedited,
             &self.new_namespaces,
             &self.redescribed_namespaces,
         ]

@@ -231,7 +231,7 @@ impl LeaseLock {
 }
 
 /// Whether an operator has renewed `lease` lately. Unlike a candidate, this compares two clocks.
-pub(crate) fn is_held(lease: &Lease, now: jiff::Timestamp) -> bool {
+pub(crate) fn has_holder(lease: &Lease, now: jiff::Timestamp) -> bool {
     let renewed_at = lease.spec.as_ref().and_then(|spec| spec.renew_time.as_ref());
     holder(lease).is_some()
         && renewed_at.is_some_and(|at| now.duration_since(at.0).as_secs() < LEASE_DURATION_SECONDS.into())

@@ -1,11 +1,12 @@
-//! Grants everyone with a Confman role the RBAC permission to port-forward to the cluster's nodes, which
-//! `kubectl confman` needs. A `RoleBinding` in a team's own Kubernetes namespace cannot grant that permission. The
+//! Grants everyone with a Confman role the RBAC permissions to port-forward to the cluster's nodes and to log in, which
+//! `kubectl confman` needs. A `RoleBinding` in a team's own Kubernetes namespace cannot grant the port-forward. The
 //! nodes still authenticate and authorise every request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
+use confman_api::ids::Timestamp;
 use confman_api::internal::ConfigNamespace;
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 use confman_crds::ConfmanCluster;
@@ -19,6 +20,7 @@ use serde_json::{Value, json};
 
 use crate::error::Error;
 use crate::names::{ClusterNames, FIELD_MANAGER};
+use crate::runtime::conditions;
 use crate::runtime::context::Context;
 
 const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
@@ -45,11 +47,16 @@ pub(super) async fn grant_access(
         {"apiGroups": ["confman.io"], "resources": ["confmanclusters"], "resourceNames": [names.cluster], "verbs": ["get"]},
         {"apiGroups": [""], "resources": ["pods"], "resourceNames": pods, "verbs": ["get"]},
         {"apiGroups": [""], "resources": ["pods/portforward"], "resourceNames": pods, "verbs": ["get", "create"]},
+        {"apiGroups": ["confman.io"], "resources": ["confmanlogins"], "verbs": ["create"]},
+        {"apiGroups": ["confman.io"], "resources": ["confmanlogins/status"], "verbs": ["patch"]},
     ]});
 
-    let holders = namespaces
+    let now = Timestamp::from_millis(conditions::now().0.as_millisecond());
+    let roles: Vec<_> = namespaces
         .iter()
-        .flat_map(|namespace| namespace.settings.governance.roles.values().flatten());
+        .map(|it| it.settings.governance.roles_at(now))
+        .collect();
+    let holders = roles.iter().flat_map(BTreeMap::values).flatten();
     let aliases = cluster.spec.identity.as_ref().map(|identity| &identity.aliases);
     let subjects = rbac_subjects(holders, aliases.unwrap_or(&BTreeMap::new()));
     let binding = json!({"kind": "RoleBinding", "roleRef": {"apiGroup": RBAC_GROUP, "kind": "Role", "name": name},
@@ -64,8 +71,10 @@ pub(super) async fn grant_access(
     // A write that fails may still have been applied.
     grants.remove(&uid);
     let applied = async {
-        apply_if_changed::<Role>(context, cluster, &name, role).await?;
-        apply_if_changed::<RoleBinding>(context, cluster, &name, binding).await
+        // The operator may lack a permission that the `Role` should gain. Leavers must lose the others all the same.
+        let role = apply_if_changed::<Role>(context, cluster, &name, role).await;
+        let binding = apply_if_changed::<RoleBinding>(context, cluster, &name, binding).await;
+        role.and(binding)
     };
     match applied.await {
         Ok(()) => {

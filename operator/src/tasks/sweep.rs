@@ -19,6 +19,7 @@ use kube::{Resource, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
 use super::abandoned_copies::AbandonedCopies;
+use super::deleted_paths::DeletedPaths;
 use super::{ending_grants, finished_requests, port_forward};
 use crate::controllers::request::archive;
 use crate::error::{Error, with_causes};
@@ -50,6 +51,7 @@ pub(crate) async fn run(context: SharedContext, stop: CancellationToken) {
 
 async fn keep_sweeping(context: &SharedContext, stop: &CancellationToken) {
     let mut copies = AbandonedCopies::default();
+    let mut deleted = DeletedPaths::default();
     let mut grants = port_forward::Grants::new();
     while sleep_unless_stopped(SWEEP_INTERVAL, stop).await {
         let _round = Round::with_limit(SWEEP_LIMIT);
@@ -64,7 +66,7 @@ async fn keep_sweeping(context: &SharedContext, stop: &CancellationToken) {
             if !has_recorded_id(&cluster) || is_deleting || floor::is_reported_below(&cluster) {
                 continue;
             }
-            sweep_cluster(context, &cluster, &mut copies, &mut grants).await;
+            sweep_cluster(context, &cluster, &mut copies, &mut deleted, &mut grants).await;
         }
         copies.sweep(context).await;
     }
@@ -138,6 +140,7 @@ async fn sweep_cluster(
     context: &SharedContext,
     cluster: &ConfmanCluster,
     copies: &mut AbandonedCopies,
+    deleted: &mut DeletedPaths,
     grants: &mut port_forward::Grants,
 ) {
     let log_failure = |action: &str, error: Error| {
@@ -155,6 +158,9 @@ async fn sweep_cluster(
         Ok(namespaces) => {
             if let Err(error) = port_forward::grant_access(context, cluster, &namespaces, grants).await {
                 log_failure("grant port-forward access", error);
+            }
+            if let Err(error) = Box::pin(deleted.sweep(context, cluster, &client, &namespaces)).await {
+                log_failure("remove the ConfigMaps of deleted namespaces", error);
             }
             let has_all_objects = has_all_objects(context, cluster, &namespaces);
             if let Err(error) = release_orphaned_namespaces(context, cluster, &client, namespaces, copies).await {

@@ -44,7 +44,7 @@ pub async fn create_namespace(client: &Client) -> String {
 }
 
 async fn start() -> PathBuf {
-    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/kube");
+    let scripts = Path::new("../e2e/kube");
     let pid = std::process::id().to_string();
     let name = format!("operator-{pid}");
     let run_script = |action: &str, level: &[&str]| {

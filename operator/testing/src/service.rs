@@ -71,7 +71,7 @@ async fn start() {
 
 async fn install(urls: &[String], adjust: fn(&mut Value)) {
     let client = crate::kubernetes::client("admin").await;
-    let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../manifests/install.yaml");
+    let manifest = Path::new("../manifests/install.yaml");
     let text = std::fs::read_to_string(manifest).expect("the manifest can be read");
     for document in serde_yaml::Deserializer::from_str(&text) {
         let mut object = Value::deserialize(document).expect("a manifest is YAML");
@@ -274,7 +274,7 @@ impl UnauthenticatedReplica {
 }
 
 pub fn pki_path(file: &str) -> PathBuf {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/kube/cluster");
+    let script = Path::new("../e2e/kube/cluster");
     let name = format!("operator-{}", std::process::id());
     let printed = Command::new(script).args(["kubeconfig", "--name", &name]).output();
     let printed = String::from_utf8(printed.expect("e2e/kube/cluster can be run").stdout).expect("a path");

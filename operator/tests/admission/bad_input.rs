@@ -110,7 +110,7 @@ fn minimal_value(schema: &Value, name: &str) -> Value {
             (None, "digest") => json!(DIGEST),
             (None, "url") => json!("https://hooks.example.org/"),
             (None, "repository") => json!("acme/config"),
-            (None, "subjects") => json!("group:dba"),
+            (None, "subject" | "subjects") => json!("group:dba"),
             (None, _) => json!("a"),
         },
     }

@@ -1,5 +1,5 @@
-//! `make bench-approval`: times an approval until its value reaches a watch on each node, against a patch of a plain
-//! ConfigMap until it reaches an API watch. The processes are those of `make bench-fanout`.
+//! `make bench NAME=approval`: times an approval until its value reaches a watch on each node, against a patch of a
+//! plain ConfigMap until it reaches an API watch. The processes are those of `make bench NAME=fanout`.
 //!
 //! Requests are built beforehand and events are timestamped as raw lines, so this driver may be a debug build.
 
@@ -212,7 +212,7 @@ impl Samples {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes; make bench-approval runs it"]
+#[ignore = "takes minutes; make bench NAME=approval runs it"]
 async fn measure_approval_latency() {
     let rounds: u32 = std::env::var("ROUNDS").map_or(51, |text| text.parse().expect("ROUNDS is a number"));
     assert!(rounds > 0, "ROUNDS must be at least 1");

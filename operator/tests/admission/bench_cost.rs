@@ -1,4 +1,4 @@
-//! `make bench-cost`: what Confman costs a cluster that grows to each of `SIZES` adopted Deployments of five pods.
+//! `make bench NAME=cost`: what Confman costs a cluster that grows to each of `SIZES` adopted Deployments of five pods.
 //! Kubernetes' controllers are real, and the kubelet is scripted.
 
 pub(crate) mod calls;
@@ -118,7 +118,7 @@ async fn run(sizes: &[usize], idle_time: Duration) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes; make bench-cost runs it"]
+#[ignore = "takes minutes; make bench NAME=cost runs it"]
 async fn measure_cost() {
     let sizes: Result<Vec<usize>, _> = setting("SIZES", "20,200").split(',').map(str::parse).collect();
     let sizes = sizes.expect("SIZES lists ascending numbers, such as 20,200");

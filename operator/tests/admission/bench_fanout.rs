@@ -1,5 +1,6 @@
-//! `make bench-fanout`: creates `COUNT` namespaces with projections, publishes in their parent, and approves unrelated
-//! requests meanwhile. Three nodes, the operator and admission run as processes from the directory `CONFMAN_BINARIES`.
+//! `make bench NAME=fanout`: creates `COUNT` namespaces with projections, publishes in their parent, and approves
+//! unrelated requests meanwhile. Three nodes, the operator and admission run as processes from the directory
+//! `CONFMAN_BINARIES`.
 //!
 //! The bare client is curl, and one raw watch times both it and the operator, so this driver may be a debug build.
 
@@ -222,7 +223,7 @@ impl Bench {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes; make bench-fanout runs it"]
+#[ignore = "takes minutes; make bench NAME=fanout runs it"]
 async fn measure_fan_out() {
     let count = std::env::var("COUNT").map_or(1000, |text| text.parse().expect("COUNT is a number"));
     let installation = Box::pin(Installation::start(&[])).await;

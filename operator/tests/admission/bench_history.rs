@@ -1,5 +1,5 @@
-//! `make bench-history`: what years of finished requests, and an outage of the nodes, cost the operator of a large company.
-//! Every object is stored in a real API server.
+//! `make bench NAME=history`: what years of finished requests, and an outage of the nodes, cost the operator of a large
+//! company. Every object is stored in a real API server.
 
 mod company;
 
@@ -147,7 +147,7 @@ async fn run(company: &Company) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes hours; make bench-history runs it"]
+#[ignore = "takes hours; make bench NAME=history runs it"]
 async fn measure_history() {
     let number = |name: &str, default: &str| setting(name, default).parse().expect("a number");
     let company = Company {

@@ -104,8 +104,8 @@ async fn crds_are_structural_and_served() {
 async fn samples_apply_in_file_name_order() {
     World::empty().await;
     let client = confman_operator_testing::kubernetes::client("admin").await;
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../e2e/src/story/samples");
-    let mut files: Vec<_> = std::fs::read_dir(&directory)
+    let directory = Path::new("../e2e/src/story/samples");
+    let mut files: Vec<_> = std::fs::read_dir(directory)
         .expect("the samples are there")
         .map(|entry| entry.expect("a file").path())
         .filter(|path| path.is_file())
@@ -134,7 +134,7 @@ async fn samples_apply_in_file_name_order() {
 #[tokio::test(flavor = "multi_thread")]
 async fn documented_publish_requests_are_admitted() {
     let world = World::new().await;
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/publishing.md");
+    let page = Path::new("../docs/reference/publishing.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
     let examples: Vec<_> = page
         .split("```yaml\n")

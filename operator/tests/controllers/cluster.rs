@@ -10,8 +10,10 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret, Service, ServiceAccount};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::ResourceExt as _;
+use kube::api::DeleteParams;
 use serde_json::json;
 
+use crate::proxy::ProxyMode;
 use crate::world::{CLUSTER, World};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -144,4 +146,30 @@ async fn cluster_bootstraps_with_identity_from_spec() {
     });
     let anybody = client.expect("a client").whoami().await.expect("anybody may ask");
     assert_eq!(anybody.principal.to_string(), "user:anonymous/anonymous");
+}
+
+/// Its pod would start again, and bring back a volume claim that was deleted to start over.
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_deleted_during_a_reconcile_gets_no_new_stateful_set() {
+    let mut world = World::bootstrapped(1, json!({})).await;
+    let proxy = world.restart_operator_behind(ProxyMode::Passthrough, "held").await;
+    let (held, skipped) = (proxy.hold("GET statefulsets/demo"), proxy.call_log().len());
+    let has_called = |prefix: &str| proxy.call_log()[skipped..].iter().any(|call| call.starts_with(prefix));
+    let edit = json!({"metadata": {"annotations": {"example.com/edited": "yes"}}});
+    let clusters = world.api::<ConfmanCluster>();
+    clusters.merge(CLUSTER, &edit).await.expect("it can be annotated");
+    let is_held = async || ensure(has_called("GET statefulsets/demo"), "not yet");
+    eventually("a reconcile has begun", is_held).await;
+
+    clusters.must_delete(CLUSTER).await;
+    // The garbage collector may take longer to do this than the held call waits.
+    let sets = world.api::<StatefulSet>();
+    sets.delete(CLUSTER, &DeleteParams::default()).await.ok();
+    sets.wait_gone(CLUSTER).await;
+    drop(held);
+    let ends = ["GET confmanclusters/demo", "PATCH statefulsets/demo"];
+    let has_ended = async || ensure(ends.into_iter().any(has_called), "not yet");
+    eventually("the reconcile has ended", has_ended).await;
+    world.stop_operator().await;
+    assert!(!has_called("PATCH statefulsets/"), "{:#?}", proxy.call_log());
 }

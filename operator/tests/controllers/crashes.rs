@@ -47,7 +47,13 @@ async fn recover(world: &World, reconcile_request: &str, reached: impl AsyncFn()
         if reached().await { Ok(()) } else { Err("not yet") }
     })
     .await;
-    let reconciles = proxy.calls(reconcile_request);
+    // A reconcile reads an uncached `ConfigMap` twice: to audit hand edits, and to bring it up to date.
+    let calls_each = if reconcile_request.starts_with("GET configmaps/") {
+        2
+    } else {
+        1
+    };
+    let reconciles = proxy.calls(reconcile_request).div_ceil(calls_each);
     assert!(
         reconciles <= MAX_RECOVERY_RECONCILES,
         "{reconciles} times {reconcile_request}"

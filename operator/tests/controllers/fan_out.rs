@@ -64,8 +64,8 @@ async fn create_tree(world: &World, proxy: &Proxy) {
     let is_watching = async || ensure(proxy.counts().contains_key("WATCH GET configmaps"), "not yet");
     eventually("ConfigMaps are watched", is_watching).await;
     publish_unrelated(world, 1).await;
-    // The first sweep lists them once, to find abandoned copies. The other call is the watch.
-    let has_swept = async || ensure(proxy.calls("GET configmaps") > 1, "not yet");
+    // The first sweep lists them for deleted paths, and again for abandoned copies. The other call is the watch's.
+    let has_swept = async || ensure(proxy.calls("GET configmaps") > 2, "not yet");
     eventually("the first sweep has listed ConfigMaps", has_swept).await;
     let lists = || ["GET configmaps", "GET confignamespaces"].map(|call| proxy.calls(call));
     let (lists_before, held) = (lists(), proxy.hold("GET configmaps/child-"));

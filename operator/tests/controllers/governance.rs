@@ -88,6 +88,22 @@ async fn namespaces_applied_together_are_declared_top_down() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn children_that_are_applied_first_need_no_second_admin() {
+    let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
+    for (name, path) in [
+        ("cards", "/teams/payments/cards"),
+        ("loans", "/teams/payments/loans"),
+        ("payments", "/teams/payments"),
+        ("teams", "/teams"),
+    ] {
+        world.create_namespace(name, path, "platform").await;
+    }
+    for name in ["teams", "payments", "cards", "loans"] {
+        world.wait_namespace(name, "Ready").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn parent_after_its_child_waits_for_a_second_admin() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     world
@@ -100,6 +116,42 @@ async fn parent_after_its_child_waits_for_a_second_admin() {
     set_governance_reviews(&world, "teams", &[("deputy", Decision::Approve)]).await;
     world.wait_namespace("teams", "Ready").await;
     assert!(world.read("api-version").await.is_some(), "the parent's viewer reads");
+}
+
+/// Returns a world in which `teams` awaits a second admin, and `orders` and `eu` below it wait for `teams`. These two are
+/// not retried for minutes, so only an event lets them go on within a test.
+async fn tree_below_unapproved_parent() -> World {
+    let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
+    world
+        .declare_payments(json!({"roles": {"editor": ["user:ada"], "publisher": ["user:bob"]}}))
+        .await;
+    world.publish("first", "v1").await;
+    world.create_namespace("teams", "/teams", "platform").await;
+    world.wait_namespace("teams", "GovernancePending").await;
+
+    for (name, path) in [("eu", "/teams/orders/eu"), ("orders", "/teams/orders")] {
+        world.create_namespace(name, path, "platform").await;
+        world.wait_namespace_reason(name, "Ready", "AncestorNotDeclared").await;
+    }
+    world
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn approved_ancestor_wakes_each_level_below_it() {
+    let world = Box::pin(tree_below_unapproved_parent()).await;
+    set_governance_reviews(&world, "teams", &[("deputy", Decision::Approve)]).await;
+    for name in ["teams", "orders", "eu"] {
+        world.wait_namespace(name, "Ready").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deleted_ancestor_wakes_each_level_below_it() {
+    let world = Box::pin(tree_below_unapproved_parent()).await;
+    world.api::<ConfigNamespace>().must_delete("teams").await;
+    for name in ["orders", "eu"] {
+        world.wait_namespace(name, "Ready").await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,5 +1,5 @@
 //! Load test with many concurrent requests. Measures the time until all are published, the operator's memory and API
-//! calls, and the latency for unrelated objects. Run by `make many-requests`.
+//! calls, and the latency for unrelated objects. Run by `make bench NAME=many-requests`.
 
 use std::io::Write as _;
 use std::time::{Duration, Instant};
@@ -111,7 +111,7 @@ async fn max_unrelated_latencies(world: &World, done: CancellationToken) -> [Dur
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes; make many-requests runs it"]
+#[ignore = "takes minutes; make bench NAME=many-requests runs it"]
 async fn many_requests_at_once_are_published_within_limits() {
     let count: usize = std::env::var("REQUESTS")
         .ok()

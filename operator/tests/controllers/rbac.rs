@@ -23,7 +23,7 @@ const INSTALL_NAMESPACE: &str = "confman-system";
 
 /// The JSON of each object in the manifest, except for the CRDs, which are large and not needed here.
 static INSTALLED_OBJECTS: LazyLock<Vec<String>> = LazyLock::new(|| {
-    let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/install.yaml");
+    let manifest = Path::new("../manifests/install.yaml");
     let text = std::fs::read_to_string(manifest).expect("the manifest can be read");
     serde_yaml::Deserializer::from_str(&text)
         .map(|document| Value::deserialize(document).expect("an object"))
@@ -123,7 +123,7 @@ pub(crate) async fn config(namespace: &str) -> Config {
 
 #[test]
 fn rbac_rules_match_snapshot() {
-    let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/install.yaml");
+    let manifest = Path::new("../manifests/install.yaml");
     let text = std::fs::read_to_string(manifest).expect("the manifest can be read");
     let mut lines = Vec::new();
     for document in serde_yaml::Deserializer::from_str(&text) {

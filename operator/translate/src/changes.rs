@@ -40,6 +40,7 @@ pub fn render_for_status(diff: &DiffView, id: &RequestId) -> String {
     writer.text.trim_end_matches('\n').to_owned()
 }
 
+/// Reads the rendered text, because a status stores nothing else of a diff.
 pub fn is_truncated(text: &str) -> bool {
     text.lines()
         .last()

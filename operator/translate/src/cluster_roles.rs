@@ -1,5 +1,7 @@
 //! The names of the `ClusterRole`s that the chart installs.
 
+/// Reaches a cluster's nodes and logs in to them, but reads no object that holds a value.
+pub const REACH_NODES_ROLE: &str = "confman-reach-nodes";
 /// Reads Confman's resources.
 pub const VIEW_ROLE: &str = "confman-view";
 /// Submits changes.

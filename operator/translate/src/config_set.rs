@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::config_set::{
-    self as rules, EditError, KeyValues, NewConfigSet, NewEdit, ReportedStatus, StoredConfigSet, StoredEdit, WriteKind,
+    self as rules, EditError, KeyValues, NewConfigSet, NewEdit, ReportedStatus, SetWrite, StoredConfigSet, StoredEdit,
 };
 use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Timestamp};
@@ -232,9 +232,9 @@ pub fn classify_write(
     now: Timestamp,
 ) -> Result<WriteEffect, FieldError> {
     Ok(match find_write_kind(stored, new, username, now)? {
-        WriteKind::Unchanged => WriteEffect::Unchanged,
-        WriteKind::Empty => WriteEffect::Empty,
-        WriteKind::Edit(edit) => match build_request_spec(&new.spec, edit) {
+        SetWrite::Unchanged => WriteEffect::Unchanged,
+        SetWrite::Empty => WriteEffect::Empty,
+        SetWrite::Edit(edit) => match build_request_spec(&new.spec, edit) {
             spec if spec.changes.is_empty() => WriteEffect::Empty,
             spec => WriteEffect::Edit(Box::new(spec)),
         },
@@ -247,7 +247,7 @@ pub fn find_write_kind(
     new: &ConfigSet,
     username: &str,
     now: Timestamp,
-) -> Result<WriteKind, FieldError> {
+) -> Result<SetWrite, FieldError> {
     let (spec, leftovers) = (&new.spec, leftovers(stored, &new.spec));
     let new = NewConfigSet {
         values: desired_values(spec)?,
@@ -451,7 +451,7 @@ mod tests {
         for (user, spec) in writes {
             let new = set(spec.clone(), Value::Null);
             let written = find_write_kind(Some(&stored), &new, user, now()).expect("it is valid");
-            let WriteKind::Edit(edit) = written else {
+            let SetWrite::Edit(edit) = written else {
                 unreachable!("{spec} is no edit");
             };
             let mut spec = spec.clone();
@@ -572,8 +572,8 @@ mod tests {
         )
         .expect("it is valid")
         {
-            WriteKind::Edit(edit) => json!({"deletes": edit.deletes, "leftovers": edit.leftovers}),
-            WriteKind::Unchanged | WriteKind::Empty => Value::Null,
+            SetWrite::Edit(edit) => json!({"deletes": edit.deletes, "leftovers": edit.leftovers}),
+            SetWrite::Unchanged | SetWrite::Empty => Value::Null,
         };
         let released = edited_by_ada(json!({"publishedKeys": ["a", "b", "old"]}));
         assert_eq!(write(&released, json!({"values": {"a": 1, "b": "x"}})), Value::Null);

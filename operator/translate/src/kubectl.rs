@@ -7,13 +7,10 @@ use confman_api::digest::Digest;
 use confman_api::principal::{Principal, PrincipalKind};
 use confman_crds::{GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE};
 
-/// Quotes `word` for a POSIX shell, unless it needs no quoting.
+/// Quotes `word` for a POSIX shell, unless it needs no quoting. A word with a NUL, which no argument can hold, becomes
+/// the empty word.
 pub fn shell_quote(word: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:@%+=,".contains(letter);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
+    shlex::try_quote(word).as_deref().unwrap_or("''").to_owned()
 }
 
 /// Returns the command that binds the `ClusterRole` `role` to `subject` in `namespace`. The binding's name includes the
@@ -30,9 +27,9 @@ pub fn bind_role_everywhere_command(role: &str, subject: &Principal) -> String {
 
 fn binding_arguments(role: &str, subject: &Principal) -> String {
     let (flag, name) = match subject.kind {
-        PrincipalKind::Group => ("group", subject.name.clone()),
+        PrincipalKind::Group => ("group", subject.name.to_string()),
         PrincipalKind::ServiceAccount => ("serviceaccount", subject.name.replacen('/', ":", 1)),
-        PrincipalKind::User | PrincipalKind::ApiKey => ("user", subject.name.clone()),
+        PrincipalKind::User | PrincipalKind::ApiKey => ("user", subject.name.to_string()),
     };
     let is_readable = name.len() <= 63
         && name
@@ -72,7 +69,7 @@ mod tests {
         let robot = command(Principal::from_kubernetes_username("system:serviceaccount:ci:robot"));
         assert!(robot.ends_with(" --serviceaccount=ci:robot"), "{robot}");
         let odd = command(Principal::user("a/b's $(id)"));
-        assert!(odd.ends_with(r" --user='a/b'\''s $(id)'"), "{odd}");
+        assert!(odd.ends_with(r#" --user="a/b's "'$(id)'"#), "{odd}");
         assert_eq!(odd.matches("$(id)").count(), 1, "{odd}");
     }
 }

@@ -21,6 +21,7 @@ pub mod pod_template;
 pub mod projection;
 pub mod publishing;
 pub mod pull_requests;
+pub mod quantity;
 pub mod reader_rollout;
 mod request;
 mod review_rules;
@@ -53,14 +54,24 @@ pub use request::request_spec;
 pub use subject::parse_subjects;
 pub use webhook::secret_file_name;
 
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{field}: {detail}")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FieldError {
     /// Path of the invalid field, such as `spec.key`.
     pub field: String,
     /// What is wrong with the field, including any limit that it exceeds.
     pub detail: String,
+    /// The errors of further fields, which are reported together with this one.
+    others: Vec<Self>,
 }
+
+impl std::fmt::Display for FieldError {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "{}: {}", self.field, self.detail)?;
+        self.others.iter().try_for_each(|other| write!(formatter, "; {other}"))
+    }
+}
+
+impl std::error::Error for FieldError {}
 
 impl FieldError {
     #[expect(clippy::needless_pass_by_value, reason = "callers pass errors by value")]
@@ -68,7 +79,14 @@ impl FieldError {
         Self {
             field: field.to_owned(),
             detail: detail.to_string(),
+            others: Vec::new(),
         }
+    }
+
+    /// Returns one error for each invalid field.
+    pub fn into_each(mut self) -> Vec<Self> {
+        let others = std::mem::take(&mut self.others);
+        std::iter::once(self).chain(others).collect()
     }
 }
 
@@ -234,13 +252,17 @@ fn collect_or_combine_errors<T>(results: impl Iterator<Item = Result<T, FieldErr
             Err(error) => errors.push(error),
         }
     }
-    let Some((first, others)) = errors.split_first() else {
+    let omitted = errors.len().saturating_sub(MAX_LISTED);
+    errors.truncate(MAX_LISTED);
+    if let Some(last) = errors.last_mut().filter(|_| omitted > 0) {
+        last.detail = format!("{}; and {omitted} more", last.detail);
+    }
+    let mut errors = errors.into_iter();
+    let Some(mut first) = errors.next() else {
         return Ok(values);
     };
-    let mut parts = vec![first.detail.clone()];
-    parts.extend(others.iter().take(MAX_LISTED - 1).map(ToString::to_string));
-    parts.extend((errors.len() > MAX_LISTED).then(|| format!("and {} more", errors.len() - MAX_LISTED)));
-    Err(FieldError::new(&first.field, parts.join("; ")))
+    first.others.extend(errors);
+    Err(first)
 }
 
 /// The error for a limit of the state machine that the member `field` of `parent` violates.

@@ -5,22 +5,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::access::Role;
 use confman_api::digest::Digest;
-use confman_api::ids::NamespacePath;
+use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::internal::{Governance, NamespaceSettings};
 use confman_api::namespace::{
     Channels, Freeze, HistoryRetention, OmittedFields, PublishMode, RoleAssignments, RollbackMode, SchemaBinding,
-    SchemaReference, WarningMode, Workflow,
+    SchemaReference, TemporaryRole, WarningMode, Workflow,
 };
 use confman_api::principal::Principal;
 use confman_api::schema_text::canonical_text;
 use confman_crds::{
     Channel, ConfigNamespaceSpec, DeletionPolicy, Freeze as FreezeSpec, HistoryRetention as RetentionSpec,
-    PublishMode as PublishSpec, Roles, RollbackMode as RollbackSpec, Schema, SchemaConfigMapRef,
+    PublishMode as PublishSpec, RoleName, Roles, RollbackMode as RollbackSpec, Schema, SchemaConfigMapRef,
     WarningMode as WarningSpec, Workflow as WorkflowSpec,
 };
 
 use super::review_rules::convert_review_rules;
-use super::subject::parse_subjects;
+use super::subject::{parse_subject, parse_subjects};
 use super::{FieldError, publishing};
 
 /// Converts and validates `spec`. The result leaves out a schema that is stored in a `ConfigMap`, which is loaded
@@ -70,13 +70,19 @@ fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldErr
         // approval, like that of any other reader.
         roles.entry(Role::Viewer).or_default().insert(Principal::operator());
     }
+    if spec.inherit_roles == Some(true) && !spec.inherit {
+        let detail = "no roles are inherited with inherit: false; remove one of the two fields".to_owned();
+        return Err(FieldError::new("spec.inheritRoles", detail));
+    }
     let workflow = |given| convert_workflow("spec.workflow", given);
     let review_rules = |given| convert_review_rules("spec.workflow", given);
     let retention = |given| convert_retention("spec.historyRetention", given);
     Ok(Governance {
         owner: spec.owner.clone(),
         inherit: spec.inherit,
+        inherit_roles: spec.inherit_roles.unwrap_or(true),
         roles,
+        temporary_roles: convert_temporary_roles(spec)?,
         workflow: spec.workflow.as_ref().map(workflow).transpose()?,
         schema: spec.schema.as_ref().map(convert_schema).transpose()?.flatten(),
         history_retention: spec.history_retention.as_ref().map(retention).transpose()?,
@@ -89,6 +95,25 @@ fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldErr
             .transpose()?
             .unwrap_or_default(),
     })
+}
+
+fn convert_temporary_roles(spec: &ConfigNamespaceSpec) -> Result<BTreeSet<TemporaryRole>, FieldError> {
+    let mut grants = BTreeSet::new();
+    for (index, given) in spec.temporary_roles.iter().enumerate() {
+        let field = format!("spec.temporaryRoles[{index}]");
+        grants.insert(TemporaryRole {
+            role: match given.role {
+                RoleName::Viewer => Role::Viewer,
+                RoleName::SecretReader => Role::SecretReader,
+                RoleName::Editor => Role::Editor,
+                RoleName::Publisher => Role::Publisher,
+                RoleName::Admin => Role::Admin,
+            },
+            subject: parse_subject(&format!("{field}.subject"), &given.subject)?,
+            until: super::in_field(&format!("{field}.until"), Timestamp::parse(&given.until))?,
+        });
+    }
+    Ok(grants)
 }
 
 fn convert_freeze(given: &FreezeSpec) -> Result<Freeze, FieldError> {

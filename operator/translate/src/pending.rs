@@ -32,7 +32,7 @@ pub fn describe_reviewed_authors(request: &PublishRequestView) -> Option<String>
     ))
 }
 
-/// Returns whether the status may list only some of the loosened settings.
+/// Returns whether the status may list only some of the loosened settings. It has no field that says so.
 pub fn is_truncated(pending: &Shown) -> bool {
     // Truncation stops at a character boundary, so the text can end slightly below the limit.
     pending.loosens.ends_with(Loosening::TRUNCATION_SUFFIX)

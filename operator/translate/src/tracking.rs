@@ -18,8 +18,23 @@ pub const TRACKING_KEYS: [&str; 6] = [
 
 /// Whether Argo CD, Flux or Helm has marked the object as its own.
 pub fn is_tracked(metadata: &ObjectMeta) -> bool {
-    let mut maps = [&metadata.labels, &metadata.annotations].into_iter().flatten();
-    maps.any(|map| TRACKING_KEYS.iter().any(|name| map.contains_key(*name)))
+    deploy_tool(metadata).is_some()
+}
+
+/// Names the tool that has marked the object as its own.
+pub fn deploy_tool(metadata: &ObjectMeta) -> Option<&'static str> {
+    let maps = [&metadata.labels, &metadata.annotations].into_iter().flatten();
+    let has = |name: &str| maps.clone().any(|map| map.contains_key(name));
+    let [instance, argo_cd_instance, argo_cd_id, flux_helm, flux_kustomize, helm] = TRACKING_KEYS.map(has);
+    let tools = [
+        (argo_cd_instance || argo_cd_id, "Argo CD"),
+        (flux_helm || flux_kustomize, "Flux"),
+        (helm, "Helm"),
+        (instance, "Argo CD or Helm"),
+    ];
+    tools
+        .into_iter()
+        .find_map(|(is_marked, tool)| is_marked.then_some(tool))
 }
 
 /// Whether the finished `request` stays after an erasure, until a person has removed its manifest.

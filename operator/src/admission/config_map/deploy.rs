@@ -3,12 +3,11 @@
 //! Each step needs an answer from outside, which the caller fetches: first the workloads, then the nodes' verdict, and then
 //! whether a copy can be created. Without an answer, the deploy arrives at once, as in plain Kubernetes.
 //!
-//! A deploy is an edit of an adopted `ConfigMap`, as by `helm upgrade`. A postponed deploy is pending: it waits in an
-//! annotation while the content stays as it is, and only pods that are pointed at a copy of the `ConfigMap` get it. The
-//! caller runs `merge`, `question_for_nodes`, `follow_verdict`, `needed_copy` and `admit`, in this order.
+//! A postponed deploy is pending: it waits in an annotation while the content stays as it is, and only pods that are
+//! pointed at a copy of the `ConfigMap` get it. The caller runs `merge`, `question_for_nodes`, `follow_verdict`,
+//! `needed_copy` and `admit`, in this order.
 //!
-//! A deployer is a tool that sends a whole manifest, unlike `kubectl edit`, which edits the stored object by hand. A
-//! repeat is an update with the same manifest as the newest deploy. `Deploys` is the state in the annotation.
+//! A repeat is an update with the same manifest as the newest deploy. `Deploys` is the state in the annotation.
 //! `deploys.on(event)` changes that state only in memory, and `deploys.store` writes it, with the content that follows
 //! from it, into the `ConfigMap` to be admitted.
 

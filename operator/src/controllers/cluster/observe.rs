@@ -306,6 +306,14 @@ fn read_bootstrap_token(secret: &Secret, id: &str) -> Option<String> {
         .map(str::to_owned)
 }
 
+/// Asks the API server, since the cache and a running reconcile may still have a deleted cluster.
+pub(super) async fn is_deleted(cluster: &ConfmanCluster, context: &Context) -> Result<bool, Error> {
+    let api = context.namespaced_api::<ConfmanCluster>(&cluster.namespace().unwrap_or_default());
+    let found = api.get_metadata_opt(&cluster.name_any()).await;
+    let found = found.map_err(Error::kubernetes("read the ConfmanCluster"))?;
+    Ok(found.is_none_or(|found| found.uid() != cluster.uid() || found.metadata.deletion_timestamp.is_some()))
+}
+
 async fn get_stateful_set(names: &ClusterNames, context: &Context) -> Result<Option<StatefulSet>, Error> {
     let api = context.namespaced_api::<StatefulSet>(&names.namespace);
     api.get_opt(&names.cluster)

@@ -75,14 +75,18 @@ impl Observed {
         status.filter(|status| status.published_edit.as_ref() == Some(nonce))
     }
 
-    /// Whether the nodes are unreachable, and nothing has happened to the set since it was last reported as `Ready`.
-    pub(super) fn is_at_rest_in_outage(&self) -> bool {
-        let is_unreachable = matches!(&self.comparison, Err(cause) if cause.reason == Reason::ClusterUnavailable);
+    /// Whether the nodes could not be reached.
+    pub(super) fn is_unreachable(&self) -> bool {
+        matches!(&self.comparison, Err(cause) if cause.reason == Reason::ClusterUnavailable)
+    }
+
+    /// Whether nothing has happened to the set since it was last reported as `Ready`.
+    pub(super) fn is_at_rest(&self) -> bool {
         let is_ready = self.set.status.as_ref().is_some_and(|status| {
             status.observed_generation == self.set.metadata.generation && is_true(&status.conditions, "Ready")
         });
         let is_recovering = self.recovery.command.is_some() || self.earlier_cluster_id().is_some();
-        is_unreachable && is_ready && !is_recovering
+        is_ready && !is_recovering
     }
 
     /// Returns the ID of the cluster that last had the last edit, unless that is the present one.

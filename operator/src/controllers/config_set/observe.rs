@@ -19,13 +19,13 @@ use super::model::{Observed, Recovery, changed_keys, is_published};
 use super::order::{Supplier, Tree};
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
-use crate::reason::Reason;
+use crate::reason::{Cause, Reason};
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::connect::{self, ClusterConnection};
 use crate::runtime::context::Context;
-use crate::runtime::pages;
+use crate::runtime::{conditions, pages};
 
 /// Returns `None` if the set is deleted or terminating. The client is `None` if the cluster cannot be reached yet.
 pub(super) async fn observe(
@@ -50,11 +50,14 @@ pub(super) async fn observe(
     let earlier_requests = context.stores.requests.state_filter(is_earlier);
 
     let desired = config_set::desired_values(&set.spec);
-    let connection = connect::to_namespace(&namespace, &set.spec.namespace_ref.name, context).await?;
+    let mut connection = connect::to_namespace(&namespace, &set.spec.namespace_ref.name, context).await?;
     let mut siblings = context.stores.sets.state_filter(|other| other.is_sibling_of(summary));
     siblings.sort_by_key(|other| other.name_any());
     let reference = ObjectRef::new(&set.spec.namespace_ref.name).within(&namespace);
     let target = context.stores.namespaces.get(&reference);
+    if let Some(cause) = target.as_deref().and_then(find_deletion) {
+        connection = Err(cause);
+    }
     let mut observed = Observed {
         recovery: observe_recovery(target.as_deref(), connection.as_ref().ok()),
         path: connection.as_ref().ok().map(|connection| connection.path.clone()),
@@ -93,6 +96,15 @@ pub(super) async fn observe(
         observed.suppliers = find_suppliers(&observed, summary, &target, &context.stores);
     }
     Ok(Some((observed, connection.ok().map(|connection| connection.client))))
+}
+
+/// Returns why nothing can be published, if a recursive deletion has ended the path of `target`.
+pub(super) fn find_deletion(target: &ConfigNamespace) -> Option<Cause> {
+    let stalled = conditions::find(&target.status.as_ref()?.conditions, "Stalled", "True")?;
+    (stalled.reason == Reason::NamespaceDeleted).then(|| {
+        let path = &target.spec.path;
+        Reason::NamespaceDeleted.with(format!("{path} was deleted; delete this ConfigSet, also from Git"))
+    })
 }
 
 fn is_earlier_request(request: &RequestSummary, set: &ConfigSet, current: Option<&String>) -> bool {

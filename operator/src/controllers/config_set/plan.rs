@@ -23,8 +23,9 @@ use crate::request_state;
 /// How many finished requests of earlier edits are kept, in addition to those that can still be undone. Older ones
 /// remain only in the audit log.
 const REQUEST_HISTORY_LIMIT: usize = 3;
-/// How long an edit that prunes waits for the other objects of its commit, which may take over its keys. Without a
-/// review, or with an approved pull request, nothing else would hold it back.
+/// How long an edit that prunes waits for the other objects of its commit, which may take over its keys. No event marks
+/// the end of a commit. The wait comes before the request, since the nodes publish an open one without the operator: if
+/// it needs no review, has an approved pull request, or is approved over HTTP.
 const COMMIT_GRACE: SignedDuration = SignedDuration::from_secs(5);
 
 /// `may_renew` is false after admission has refused to renew the edit.
@@ -351,6 +352,23 @@ mod tests {
         assert_eq!(edit_state(&seen), EditState::Expired);
         seen.set.spec.expires_after = None;
         assert_eq!(edit_state(&seen), EditState::Drifted(vec!["a".to_owned()]));
+    }
+
+    #[test]
+    fn only_deletion_of_live_key_waits_for_the_rest_of_its_commit() {
+        let state = |differing: &[&str], age_seconds: i64| {
+            let mut seen = observed(json!({}), &Value::Null, json!({"differing": differing}));
+            seen.current_request = None;
+            let edit = seen.set.spec.edit.as_mut().expect("an edit");
+            edit.deletes = vec!["moved".to_owned()];
+            edit.requested_by.time = "1970-01-01T00:00:00Z".to_owned();
+            seen.now = jiff::Timestamp::from_second(age_seconds).expect("a time");
+            edit_state(&seen)
+        };
+
+        assert_eq!(state(&["moved"], 2), EditState::AwaitsCommit(Duration::from_secs(3)));
+        assert_eq!(state(&["moved"], 5), EditState::NeedsRequest);
+        assert_eq!(state(&["a"], 0), EditState::NeedsRequest);
     }
 
     /// Returns a set that had `status` before its cluster was restored, and whose request is cleaned up.

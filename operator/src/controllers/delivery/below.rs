@@ -12,6 +12,7 @@ use super::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report}
 use crate::names::ClusterNames;
 use crate::rollout_phase::{
     covers_all, has_rollouts, is_returning, is_unproven, ledger_progress, unadopted_rollouts, unproven_revisions,
+    without_undo_note,
 };
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::conditions::DeliveryReason;
@@ -118,12 +119,7 @@ impl Descendant {
             path: self.path.clone(),
             reason: report.reason,
             // Drop the descendant's note that nothing is undone, because the ancestor may still undo the change.
-            message: report
-                .message
-                .split(". Nothing is undone")
-                .next()
-                .unwrap_or_default()
-                .to_owned(),
+            message: without_undo_note(&report.message).to_owned(),
             failed_pods: of_pods.contains(&true),
             is_blamed: !of_pods.is_empty(),
         })

@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn later_success_does_not_hide_a_held_failure() {
+    fn later_success_does_not_hide_a_withheld_failure() {
         let failed =
             json!({"revision": 5, "firstRevision": 5, "source": "request a", "running": false, "failed": true});
         let status = rolled_out(&json!({"changes": [failed]}));

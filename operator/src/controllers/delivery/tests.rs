@@ -111,7 +111,7 @@ fn committed_gitops_rollout_conditions_snapshot_is_current() {
     };
     let reasons = DeliveryReason::VARIANTS.iter().filter(|reason| **reason != Undone);
     let all: BTreeMap<_, _> = reasons.copied().map(conditions_of).collect();
-    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
+    let directory = std::fs::canonicalize("../e2e/pods/recorded").expect("the folder");
     insta::with_settings!({snapshot_path => directory, prepend_module_to_snapshot => false}, {
         insta::assert_yaml_snapshot!("rollouts", all);
     });

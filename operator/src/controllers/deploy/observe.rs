@@ -1,9 +1,7 @@
 //! Reads the adopted `ConfigMap`s of a namespace, and as much of their workloads and of the nodes as their deploys need.
 //!
-//! A deploy is an edit of such a `ConfigMap` by a tool such as Helm. It is staged once it is sent to the nodes for a
-//! rollout, and unrecorded if it has reached the content but the nodes lack it. A `ConfigMap` is overwritten if an
-//! update that admission has missed has changed its content. Permanent files are the files without temporary values,
-//! such as a kill switch. Users are the workloads and pods that refer to a `ConfigMap`.
+//! A `ConfigMap` is overwritten if an update that admission has missed has changed its content. Permanent files are the
+//! files without temporary values, such as a kill switch. Users are the workloads and pods that refer to a `ConfigMap`.
 
 use confman_api::client::OperatorClient;
 use confman_api::deploy::DeployProgress;

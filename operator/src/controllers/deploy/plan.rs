@@ -1,9 +1,7 @@
 //! Decides the next step of each deploy, without I/O.
 //!
-//! A deploy is an edit of an adopted `ConfigMap` by a tool such as Helm. It is pending while the content lacks it,
-//! staged once it is sent to the nodes for a rollout, and unrecorded if it has reached the content but the nodes lack
-//! it. Siblings are `ConfigMap`s that share a workload. `Store` is what the nodes know, and is `None` if they were not
-//! asked or do not answer.
+//! The module `config_map::deploys` of `operator/translate` defines a deploy's states. Siblings are `ConfigMap`s that
+//! share a workload. `Store` is what the nodes know, and is `None` if they were not asked or do not answer.
 //!
 //! A pending deploy first waits for `GRACE_PERIOD`. If a new pod template arrives, Kubernetes rolls the edit out with
 //! it. Otherwise the deploy is staged and gets a canary. It skips the canary if its rollout stays blocked, unless it

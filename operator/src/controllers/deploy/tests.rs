@@ -435,7 +435,7 @@ fn observe_recording(path: &std::path::Path) -> Option<Observed> {
 
 #[test]
 fn every_state_of_release_0_7_keeps_its_content_and_its_edit() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../e2e/testdata/0.7.0/deploys");
+    let folder = std::path::Path::new("../e2e/testdata/0.7.0/deploys");
     let paths = std::fs::read_dir(folder).expect("the recordings");
     let paths = paths.map(|entry| entry.expect("a file").path());
     let describe = |map: &ConfigMap| {

@@ -10,6 +10,7 @@ use confman_api::client::OperatorClient;
 use confman_api::first_values::{self, AwaitedKey};
 use confman_api::ids::NamespacePath;
 use confman_api::internal::ConfigNamespace as Declared;
+use confman_api::projection::CompareRequest;
 use confman_crds::ConfigNamespace;
 use jiff::{SignedDuration, Timestamp};
 
@@ -33,10 +34,15 @@ pub(super) async fn find_awaited(
         return Ok(BTreeSet::new());
     };
     let declared = namespaces.iter().find(|declared| declared.path == path);
-    let is_waiting = declared.is_none_or(|it| !first_values::from_labels(&path, &it.settings.labels).is_empty());
+    let named = declared.map_or_default(|it| first_values::from_labels(&path, &it.settings.labels));
+    let is_waiting = declared.is_none() || !named.is_empty();
     if !is_waiting && has_keys(object) {
         return Ok(BTreeSet::new());
     }
+    let completed_at = match declared {
+        Some(declared) => find_completion(declared, named, client).await?,
+        None => None,
+    };
 
     // An empty cache would end the wait.
     let listed = stores.sets.wait_until_ready().await;
@@ -49,6 +55,9 @@ pub(super) async fn find_awaited(
             let Some(key) = set.first_unpublished_key(cluster_id) else {
                 continue;
             };
+            if completed_at.is_some_and(|time| !was_created_before(&set, time)) {
+                continue;
+            }
             awaited.insert((source.clone(), key));
             has_new_set |= is_new_set(&set);
         }
@@ -61,6 +70,39 @@ pub(super) async fn find_awaited(
         return Ok(awaited);
     }
     Ok(BTreeSet::new())
+}
+
+/// Returns when the last of the `named` keys was published, if all are. The nodes serve the view from that moment,
+/// although its labels still name them.
+async fn find_completion(
+    declared: &Declared,
+    named: Vec<AwaitedKey>,
+    client: &OperatorClient,
+) -> Result<Option<Timestamp>, Error> {
+    // A full list may have left keys out.
+    if named.len() == first_values::MAX_LABELS {
+        return Ok(None);
+    }
+    let mut latest = None;
+    for (namespace, key) in named {
+        let expected = [(key, None)].into();
+        let compared = client.compare_values(&CompareRequest { namespace, expected }).await;
+        let writes = compared.map_err(Error::node("look for the first values"))?.last_writes;
+        let Some(write) = writes.into_values().next() else {
+            return Ok(None);
+        };
+        latest = latest.max(Some(write.at));
+    }
+
+    // A key that is older than the namespace was a wrong guess, made before its set had a status.
+    let latest = latest.filter(|time| *time > declared.created_at);
+    Ok(latest.and_then(|time| Timestamp::from_millisecond(time.as_millis()).ok()))
+}
+
+/// Kubernetes rounds the time of creation down to a second, so a set of the same second counts as later.
+fn was_created_before(set: &ConfigSetSummary, time: Timestamp) -> bool {
+    let created_at = set.metadata.creation_timestamp.as_ref();
+    created_at.is_some_and(|created_at| created_at.0.as_second() < time.as_second())
 }
 
 /// Asks the nodes, since a namespace without an object can pass on values too.

@@ -1,6 +1,7 @@
 //! The status step: computes and writes a `ConfigNamespace`'s status, except the rollout controller's fields.
 
 use confman_api::digest::Digest;
+use confman_api::ids::Timestamp;
 use confman_api::internal::{ConfigNamespace as Declared, RequestState};
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance, Projection};
 use confman_translate::adoption::moving;
@@ -38,10 +39,11 @@ pub(super) fn compute_status(
         format!("; the move of a workload to it is unfinished, so continue with `{command}`")
     });
     let obstacles = describe_deletion_obstacles(synced);
+    let ended = describe_ended_roles(&observed.object, now);
     let ready_conditions = |revision: u64| {
         Reason::Declared
             .with(format!(
-                "{path} is as declared since index {revision}{missing}{unfinished}{obstacles}"
+                "{path} is as declared since index {revision}{missing}{unfinished}{ended}{obstacles}"
             ))
             .ready()
     };
@@ -134,6 +136,15 @@ fn withhold_accept_deploys(projections: &mut [Projection], before: &[Projection]
             .any(|old| old.config_map_name == projection.config_map_name && old.accept_deploys == Some(true));
         projection.accept_deploys.take_if(|is_on| *is_on && !was_on);
     }
+}
+
+/// Names the entries of `spec.temporaryRoles` that grant nothing any more.
+fn describe_ended_roles(object: &ConfigNamespace, now: &Time) -> String {
+    let now = Timestamp::from_millis(now.0.as_millisecond());
+    let grants = object.spec.temporary_roles.iter();
+    let ended = grants.filter(|grant| Timestamp::parse(&grant.until).is_ok_and(|until| until <= now));
+    let described = ended.map(|grant| format!("; the temporary role of {} ended at {}", grant.subject, grant.until));
+    described.collect()
 }
 
 /// Says beforehand why `deletionPolicy: Delete` would keep the namespace, since a deleted object has no status.
@@ -274,8 +285,9 @@ pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespa
 pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, context: &Context) -> Result<(), Error> {
     let namespace = observed.object.namespace().unwrap_or_default();
     let api = context.namespaced_api::<ConfigNamespace>(&namespace);
-    // Leave out the rollout controller's fields, whose stored values may be newer than those observed.
+    // Leave out the rollout controller's fields and the hand edits, whose stored values may be newer than those observed.
     let without_rollout_fields = |status: &ConfigNamespaceStatus| ConfigNamespaceStatus {
+        manual_changes: None,
         rollouts: Vec::new(),
         watch_progress: None,
         ..status.clone()

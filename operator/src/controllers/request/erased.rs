@@ -33,6 +33,7 @@ fn has_erased_part(view: &PublishRequestView) -> bool {
 }
 
 /// Whether the conditions in `status` may still quote the comment with which the request was closed, before its erasure.
+/// A stored condition has the comment only within its message.
 pub(super) fn has_outdated_comment(status: &PublishRequestStatus, view: &PublishRequestView) -> bool {
     let closing = view.steps.last().and_then(|step| step.comment.as_ref());
     let is_quoted = |comment: &String| status.conditions.iter().any(|found| found.message.contains(comment));

@@ -88,7 +88,7 @@ async fn relay_review(
     result: &mut RelayResult,
 ) -> Result<bool, Error> {
     let (review, outcome) = match action {
-        ReviewAction::Rejected(refused) => {
+        ReviewAction::Refused(refused) => {
             result.refused_reviews.push(refused);
             return Ok(false);
         }

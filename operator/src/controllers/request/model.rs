@@ -66,8 +66,7 @@ pub(crate) enum ReviewAction {
     Review(Review, Box<ReviewRequest>),
     Withdraw(Review, Box<WithdrawRequest>),
     /// Send nothing, and only report this refusal: the nodes have refused the review before, or it has no valid stamp.
-    /// This is not a reviewer's decision to reject the request.
-    Rejected(RefusedReview),
+    Refused(RefusedReview),
 }
 
 impl ReviewAction {
@@ -75,7 +74,7 @@ impl ReviewAction {
     pub(super) fn decision(&self) -> Option<Decision> {
         match self {
             Self::Review(review, _) | Self::Withdraw(review, _) => parse_decision(&review.decision).ok(),
-            Self::Rejected(_) => None,
+            Self::Refused(_) => None,
         }
     }
 }

@@ -1,10 +1,8 @@
 //! The plan step: compares a `PublishRequest` with the cluster's view, and decides what to submit or relay. Who may
 //! request or approve is decided by the nodes, not here.
 //!
-//! The *view* is the request as the nodes have recorded it. People write their reviews into `status.reviews`, and to
-//! *relay* one is to send it to the nodes. A review that the nodes do not accept, such as an approval by the requester,
-//! is *refused* and listed in `status.refusedReviews`. `ReviewAction::Rejected` and `is_rejection_of` are about such
-//! refusals. They have nothing to do with `Decision::Reject`, with which a reviewer turns the request down.
+//! People write their reviews into `status.reviews`, and to *relay* one is to send it to the nodes. A review that the
+//! nodes do not accept, such as an approval by the requester, is *refused* and listed in `status.refusedReviews`.
 
 use confman_api::internal::{
     Decision, PublishRequestView, ReviewRequest, ReviewSource, StepKind, SubmitRequest, WithdrawCause, WithdrawRequest,
@@ -113,21 +111,21 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
     unrecorded
         .filter(|review| !is_known_repetition(observed, view, review))
         .map(|review| {
-            let mut rejections = status.refused_reviews.iter();
-            let reported = rejections.find(|refused| is_rejection_of(refused, review));
+            let mut refusals = status.refused_reviews.iter();
+            let reported = refusals.find(|refused| is_refusal_of(refused, review));
             let cached = observed
                 .cached_results
                 .get(review_cache_key(review, observed.namespace_revision));
             match (cached, reported) {
                 (Some(CommandResult::Refused(reason, message)), _) => {
-                    ReviewAction::Rejected(to_refused_review(review, reason, message))
+                    ReviewAction::Refused(to_refused_review(review, reason, message))
                 }
                 // The request is closed, so keep the original refusal. Resending would only replace it with a less
                 // useful "too late".
-                (_, Some(reported)) if view.state.is_final() => ReviewAction::Rejected(reported.clone()),
+                (_, Some(reported)) if view.state.is_final() => ReviewAction::Refused(reported.clone()),
                 // Do not resend a review that was refused during a freeze: afterwards it would publish at a time that
                 // nobody chose.
-                (_, Some(reported)) if reported.reason == Reason::Frozen => ReviewAction::Rejected(reported.clone()),
+                (_, Some(reported)) if reported.reason == Reason::Frozen => ReviewAction::Refused(reported.clone()),
                 (Some(CommandResult::Accepted(())) | None, _) => review_action(observed, review),
             }
         })
@@ -150,7 +148,7 @@ fn is_known_repetition(observed: &Observed, view: &PublishRequestView, review: &
 
 /// Whether `refused` records the refusal of `review`. A refused undo, or a refusal because of a freeze, matches only
 /// the review with the same timestamp, so that the reviewer can try again.
-fn is_rejection_of(refused: &RefusedReview, review: &Review) -> bool {
+fn is_refusal_of(refused: &RefusedReview, review: &Review) -> bool {
     let is_undo = matches!(translate::parse_decision(&review.decision), Ok(Decision::Undo));
     let is_same_stamp = refused.reviewed_at.as_ref() == review.stamp.as_ref().map(|stamp| &stamp.time);
     refused.reviewer == review.reviewer
@@ -180,7 +178,7 @@ fn is_recorded(view: &PublishRequestView, review: &Review) -> bool {
 /// else's.
 fn review_action(observed: &Observed, review: &Review) -> ReviewAction {
     let reject =
-        |reason: Reason, message: &str| ReviewAction::Rejected(to_refused_review(review, &reason.to_string(), message));
+        |reason: Reason, message: &str| ReviewAction::Refused(to_refused_review(review, &reason.to_string(), message));
     let Some(stamp) = &review.stamp else {
         let message =
             "the review has no stamp: admission did not see who wrote it. Check that the admission service runs";

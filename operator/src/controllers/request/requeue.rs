@@ -13,7 +13,7 @@ use crate::runtime::backoff::delay_until;
 pub(crate) const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 /// Requeue interval for a request that has an unsettled change in its way.
 pub(super) const OBSTACLE_INTERVAL: Duration = Duration::from_secs(30);
-/// Poll interval for a request that is held by a freeze with no known end, such as a descendant's. No event or log
+/// Poll interval for a request that is delayed by a freeze with no known end, such as a descendant's. No event or log
 /// entry marks the end of such a freeze.
 const FROZEN_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
 /// Poll interval for a request without verified pull requests. The change stream omits checks that verify none.

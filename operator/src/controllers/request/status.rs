@@ -1,9 +1,9 @@
 //! The status step: copies the cluster's view of a request into its status. It never changes `status.reviews`.
 //!
-//! The *view* is the request as the nodes have recorded it, and `result.request` is that view after this reconcile's
-//! commands. It is `None` if the nodes do not have the request, or cannot be asked. `result.rejection` is why they have
-//! refused the submission; a reviewer's rejection is a state of the view instead. An *obstacle* is a refusal because
-//! another change has not finished its rollout, which the operator keeps retrying.
+//! `result.request` is the view after this reconcile's commands. It is `None` if the nodes do not have the request, or
+//! cannot be asked. `result.rejection` is why they have refused the submission; a reviewer's rejection is a state of
+//! the view instead. An *obstacle* is a refusal because another change has not finished its rollout, which the operator
+//! keeps retrying.
 
 use confman_api::internal::{Operation, PublishRequestView, RequestState, StepKind};
 use confman_api::principal::Principal;

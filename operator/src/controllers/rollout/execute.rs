@@ -1,8 +1,8 @@
 //! The execute step: stores the progress of a rollout or watch, and then performs its steps.
 //!
-//! A *move* asks the nodes to change their ledger of unfinished changes, such as to start the next stage. `next` is the
-//! new `status.watchProgress` and `old` the one before, `mirrors` are the new entries of `status.rollouts`, and
-//! `progress` is what the API server has stored of both. `own` is `next.rollout`, the operator's record of the ledger.
+//! `next` is the new `status.watchProgress` and `old` the one before, `mirrors` are the new entries of
+//! `status.rollouts`, and `progress` is what the API server has stored of both. `own` is `next.rollout`, the operator's
+//! record of the ledger.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,6 @@
 //! The observe step: reads publications, `ConfigMap`s, workloads, pods and metrics for the planner.
 //!
-//! The *ledger* is the nodes' list of the changes that have not finished their rollout. A stage's *view* is the last
-//! good values plus the running changes that it gets, and the nodes *render* a view into the files of a projection. A
-//! *publication* is their description of one publish. A *copy* is a `ConfigMap` for canary pods only, whereas `Canary`
-//! and `observe_canaries` mean descendant namespaces that a stage selects.
+//! The nodes *render* a stage's view into the files of a projection. `model/observed.rs` defines the other terms.
 
 mod diagnostics;
 pub(super) mod pod;
@@ -31,7 +28,9 @@ use kube::{Api, ResourceExt as _};
 
 use super::model::facts::{Actions, Facts, MissingFacts, PodState, Workload};
 use super::model::groups;
-use super::model::observed::{Canary, Observed, PodAdmission, StagedProjection, is_running, unfailed_changes};
+use super::model::observed::{
+    Observed, PodAdmission, SelectedDescendant, StagedProjection, is_running, unfailed_changes,
+};
 use super::resting::{Source, Versions};
 use crate::config_map::content::with_unrecorded_deploys;
 use crate::config_map::first_values::{FirstValues, awaiting};
@@ -75,7 +74,7 @@ impl<'a> RolloutOwner<'a> {
         let mut observed = Observed {
             owner: self.object,
             groups: groups::from_plan(&plan, &self.object.spec),
-            canaries: self.observe_canaries(&state.view).await?,
+            selected_descendants: self.observe_selected_descendants(&state.view).await?,
             publications: Vec::new(),
             projections: Vec::new(),
             pod_admission: Box::pin(self.read_pod_admission()).await?,
@@ -272,7 +271,10 @@ impl<'a> RolloutOwner<'a> {
     }
 
     /// Reads how far the descendants that the running stages select have got with the running changes.
-    pub(super) async fn observe_canaries(&self, rollout: &RolloutView) -> Result<Vec<Canary>, Error> {
+    pub(super) async fn observe_selected_descendants(
+        &self,
+        rollout: &RolloutView,
+    ) -> Result<Vec<SelectedDescendant>, Error> {
         let Some(attempt) = rollout.attempt.as_ref().filter(|it| !it.namespaces.is_empty()) else {
             return Ok(Vec::new());
         };
@@ -282,11 +284,15 @@ impl<'a> RolloutOwner<'a> {
             running.clone().map(|it| it.index).max(),
         );
         let descendants = delivery::monitored_descendants(self.object, &self.context.stores);
-        let mut canaries = Vec::new();
+        let mut observed = Vec::new();
         for selected in &attempt.namespaces {
             let is_selected = |path: &NamespacePath| path == selected || path.is_below(selected);
             let found: Vec<_> = descendants.iter().filter(|it| is_selected(&it.path)).collect();
-            canaries.extend(found.is_empty().then(|| Canary::Unmonitored(selected.clone())));
+            observed.extend(
+                found
+                    .is_empty()
+                    .then(|| SelectedDescendant::Unmonitored(selected.clone())),
+            );
             for descendant in found {
                 let after = first.unwrap_or(1).saturating_sub(1);
                 let listed = self
@@ -301,10 +307,10 @@ impl<'a> RolloutOwner<'a> {
                 };
                 let inherited = listed.iter().filter(|it| covers(it.index));
                 let reports = inherited.filter_map(|it| descendant.report(saturating_i64(it.index)));
-                canaries.extend(reports.map(Canary::Reported));
+                observed.extend(reports.map(SelectedDescendant::Reported));
             }
         }
-        Ok(canaries)
+        Ok(observed)
     }
 
     /// Reads the workloads `names`, then runs `plan` repeatedly, reading the facts that it lacks, until it lacks none.

@@ -4,16 +4,12 @@
 //! supplies what they cannot know: which pods to choose, and whether those stay healthy.
 //!
 //! One run of the planner is a `Pass`. It plans the `ConfigMap` writes, describes each workload as a `Member`, copies
-//! the ledger's state, restarts and monitors pods, and then proposes moves of the ledger. An *attempt* is one run of
-//! some changes through the stages and the bake. Changes can leave it early in two ways: *blamed* ones have failed,
-//! while *requeued* ones are taken from the pods and start again later. An *ordinary* change is neither urgent nor an
-//! activation.
+//! the ledger's state, restarts and monitors pods, and then proposes moves of the ledger. Changes can leave an attempt
+//! early in two ways: *blamed* ones have failed, while *requeued* ones are taken from the pods and start again later.
+//! An *ordinary* change is neither urgent nor an activation.
 //!
-//! A `Member` is a workload that a stage or the watch lists. A stage's *view* is the last good values plus the running
-//! changes that it gets. A *copy* is a `ConfigMap` with that view for canary pods only, while the *shared* `ConfigMap`
-//! is the one that the pod template names. `progress` is the next `status.watchProgress`, and `own` its field
-//! `rollout`, the operator's record of the ledger. The `was_*` fields and `template` of a workload's status are its
-//! *baseline*: how it was doing before it got the changes.
+//! `model/observed.rs` defines views and copies. `progress` is the next `status.watchProgress`, and `own` its field
+//! `rollout`, the operator's record of the ledger.
 
 mod assessment;
 mod baseline;

@@ -22,6 +22,9 @@ pub(crate) struct ProjectionCache {
     pub(crate) active: UidMap<Arc<ActiveProjections>>,
     /// By the UID of the `ConfigNamespace`.
     pub(crate) synced: UidMap<Arc<tokio::sync::Mutex<SyncedConfigMaps>>>,
+    /// By the UID of the `ConfigNamespace`: the `ConfigMap`s that had no new pause or hand edit, and when. The watch removes
+    /// the entry if one changes.
+    pub(crate) unedited: UidMap<(Vec<String>, Instant)>,
     /// For each Kubernetes namespace whose `ConfigMap`s are being watched.
     pub(crate) owners: Arc<Mutex<BTreeMap<String, OwnerIndex>>>,
     /// The Kubernetes namespace, owner and name of each `ConfigMap` that may have copies. The end of its projection shows even

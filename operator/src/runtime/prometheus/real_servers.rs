@@ -10,10 +10,10 @@ use jiff::Timestamp;
 
 use super::{Client, Query};
 
-const TOOL_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/tool");
+const TOOL_SCRIPT: &str = "../e2e/build/tool";
 
 fn tool(name: &str, dir: &Path) -> Command {
-    let mut command = Command::new(TOOL_SCRIPT);
+    let mut command = Command::new(std::fs::canonicalize(TOOL_SCRIPT).expect("the script"));
     command.arg(name).current_dir(dir);
     command
 }
@@ -112,8 +112,7 @@ async fn victoria_metrics_answers_checks_and_baselines() -> anyhow::Result<()> {
 #[test]
 #[ignore = "downloads Prometheus; `make test-all` runs it"]
 fn alerts_fire_until_their_cause_is_fixed() -> anyhow::Result<()> {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../e2e/testdata");
-    let tested = tool("promtool", &dir)
+    let tested = tool("promtool", Path::new("../e2e/testdata"))
         .args(["test", "rules", "alerts-test.yaml", "operator-alerts-test.yaml"])
         .output()?;
     anyhow::ensure!(tested.status.success(), "{tested:?}");

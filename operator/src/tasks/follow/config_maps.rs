@@ -22,6 +22,7 @@ use super::triggers::Triggers;
 use crate::runtime::caches::projections::OwnerIndex;
 use crate::runtime::context::Context;
 use crate::runtime::watches;
+use crate::uid_map::Forget as _;
 
 type Metadata = PartialObjectMeta<ConfigMap>;
 
@@ -84,6 +85,10 @@ impl ConfigMapWatch<'_> {
         for object in self.find_objects(|object| config_map_names(object).next().is_some()) {
             let mut synced = self.context.projections.lock(&object).await;
             synced.retain(|name, cached| versions.get(name) == Some(&cached.metadata.resource_version));
+            self.context
+                .projections
+                .unedited
+                .forget(&object.uid().unwrap_or_default());
             self.context.backlog.push(&object);
             self.triggers.trigger_rollouts(&object);
         }
@@ -117,6 +122,10 @@ impl ConfigMapWatch<'_> {
         let is_current = cached.is_some_and(|it| it.metadata.resource_version == map.metadata.resource_version);
         if !is_current {
             synced.remove(&name);
+            self.context
+                .projections
+                .unedited
+                .forget(&object.uid().unwrap_or_default());
         }
         is_current
     }

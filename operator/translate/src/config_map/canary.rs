@@ -1,9 +1,9 @@
 //! Decides whether an edit of a `ConfigMap` can get a canary. For that, the `ConfigMap` must keep its content for a while,
 //! without splitting the deploy that changes it. Admission acts on the answer, and `onboard` and `doctor` report it.
 //!
-//! While an edit waits for its canary, it is *pending*: it is kept in an annotation, and only pods of new templates get
-//! it, through a copy of the `ConfigMap`. A deploy is *split* if a pod gets its new template without its new file, or
-//! the reverse. If there is any doubt about that, the edit gets no canary and reaches the `ConfigMap` at once.
+//! While an edit waits for its canary, it is kept in an annotation, and only pods of new templates get it, through a
+//! copy of the `ConfigMap`. No pod may get its new template without its new file, or the reverse. If there is any doubt
+//! about that, the edit gets no canary and reaches the `ConfigMap` at once.
 
 use confman_crds::{CANARY_LABEL, ConfigNamespace, WatchProgress, WorkloadRef, WorkloadStatus};
 

@@ -1,13 +1,12 @@
 //! What an adopted `ConfigMap` remembers of its deploys, and how each deploy changes its content (docs/adr/0047).
 //!
-//! A *deploy* is an update of the `ConfigMap` by Helm, Argo CD, Flux or kubectl. Its *manifest* is the files that the
-//! deployer sent, and its *edit* is what it changes. The *content* is the files that the `ConfigMap` has now. These can
-//! differ from the manifest by changes made through Confman: *permanent* ones, such as a hotfix, and *temporary* ones,
-//! which expire.
+//! A deploy's *manifest* is the files that Helm, Argo CD, Flux or kubectl sent, and its `Edit` is what it changes. The
+//! *content* is the files that the `ConfigMap` has now. These can differ from the manifest by changes made through
+//! Confman: permanent ones, such as a hotfix, and temporary ones.
 //!
-//! A deploy is *pending* while it is kept out of the content, as for its canary. It is *staged* once it may have been
-//! published for the nodes' rollout, and *unrecorded* if the content has it but the nodes do not. A *trial* is a staged
-//! deploy of a file that also has a temporary value, so that the stages test both together.
+//! A deploy is *pending* while it is kept out of the content, as for its canary. It counts as staged once it may have
+//! been published for the nodes' rollout, and *unrecorded* if the content has it but the nodes do not. If its file also
+//! has a temporary value, the stages test both together, as a trial.
 //!
 //! The content is always the published values with the unrecorded deploys merged in. A deploy is merged into the
 //! permanent values, and wins a conflict there. Temporary values and later changes win over it.
@@ -17,8 +16,7 @@
 //! `Files` maps each key to the digest of its file, and an `Edit` has the digests before and after for each changed
 //! key. `known` has the files themselves. `known.merge(edit, target, winner)` makes the edit in the target line by
 //! line, and `winner` says whose lines stay in a conflict. It adds the result to `known`, which is why many methods
-//! that only answer a question take `&mut self`. A *hand edit*, as with `kubectl edit`, starts from the content instead
-//! of from a manifest.
+//! that only answer a question take `&mut self`.
 
 pub(crate) mod baseline;
 pub(crate) mod edits;

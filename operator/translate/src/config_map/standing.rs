@@ -1,8 +1,8 @@
 //! What a `ConfigMap` is to a `ConfigNamespace`, from the marks of the one and the status of the other.
 //!
-//! The *marks* are Confman's labels and annotations on the `ConfigMap`. A `ConfigMap` that Helm or another deployer has
-//! created *consents* to its adoption with an annotation that names a `ConfigNamespace`. A `Standing` answers two
-//! separate questions: `Claim` says who may write the `ConfigMap`, and `Adoption` how far its adoption has come.
+//! Confman marks the `ConfigMap` with labels and annotations. A `ConfigMap` that Helm or another deployer has created
+//! *consents* to its adoption with an annotation that names a `ConfigNamespace`. A `Standing` answers two separate
+//! questions: `Claim` says who may write the `ConfigMap`, and `Adoption` how far its adoption has come.
 
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PROJECTION_LABEL, Projection};
 use k8s_openapi::api::core::v1::ConfigMap;

@@ -2,7 +2,7 @@
 //!
 //! One `helm upgrade` can change a file together with an image, and neither may work without the other. While the edit
 //! is pending, the deploy therefore remembers the pod templates from before it. Pods of those keep the old content, and
-//! pods of any other template get a copy with the edit. A *revision* here is the template hash in a pod's labels, such
+//! pods of any other template get a copy with the edit. A *pod's revision* is the template hash in a pod's labels, such
 //! as `pod-template-hash`.
 
 use kube::ResourceExt as _;

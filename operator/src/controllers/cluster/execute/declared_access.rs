@@ -48,11 +48,14 @@ fn declared_roles(object: &ConfigNamespace, cluster: &ClusterNames) -> Option<De
     if target.namespace != cluster.namespace {
         return None;
     }
+    let governance = translate::namespace_settings(&object.spec).ok()?.governance;
     Some(DeclaredRoles {
         path: translate::namespace_path(&object.spec).ok()?,
         kubernetes_namespace: object.namespace()?,
         name: object.name_any(),
         was_accepted: target == *cluster && object.status.as_ref().is_some_and(|status| status.revision.is_some()),
-        roles: translate::namespace_settings(&object.spec).ok()?.governance.roles,
+        blocks_inherited_roles: !governance.gets_roles_from_above(),
+        roles: governance.roles,
+        temporary_roles: governance.temporary_roles,
     })
 }

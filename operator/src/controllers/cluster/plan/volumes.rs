@@ -1,6 +1,7 @@
 //! Plans volume expansion, where the storage class allows it, and recreating unused claims. Volumes never shrink.
 
 use confman_api::internal::NodeStatus;
+use confman_translate::quantity::parse_quantity;
 
 use crate::controllers::cluster::model::{Observed, Operation, PendingChange};
 use crate::controllers::cluster::resources::statefulset;
@@ -98,42 +99,7 @@ fn is_other_size(left: &str, right: &str) -> bool {
     (quantity_to_bytes(left) - quantity_to_bytes(right)).abs() >= 1.0
 }
 
-/// Parses a Kubernetes quantity such as `10Gi` into bytes; 0 if it is malformed. An `f64` is precise enough for every
-/// size that the CRD schema allows.
-pub(crate) fn quantity_to_bytes(quantity: &str) -> f64 {
-    const UNITS: [&str; 6] = ["k", "M", "G", "T", "P", "E"];
-    let digits = quantity.trim_end_matches(|character: char| character.is_ascii_alphabetic());
-    let unit = &quantity[digits.len()..];
-    // Kubernetes writes a fractional number of bytes in thousandths.
-    if unit == "m" {
-        return digits.parse::<f64>().unwrap_or(0.0) / 1000.0;
-    }
-    let (letter, base) = match unit.strip_suffix('i') {
-        Some("K") => ("k", 1024.0_f64),
-        Some(letter) => (letter, 1024.0),
-        None => (unit, 1000.0),
-    };
-    let power = UNITS
-        .iter()
-        .position(|suffix| *suffix == letter)
-        .map_or(0, |index| index + 1);
-    let factor = (0..power).fold(1.0, |factor, _| factor * base);
-    digits.parse::<f64>().unwrap_or(0.0) * factor
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn quantities_compare_by_byte_value() {
-        let ordered = [
-            "900", "1k", "1Ki", "1M", "0.5Gi", "1G", "1024Mi", "1.5Gi", "10Gi", "1Ti",
-        ];
-        for pair in ordered.windows(2) {
-            assert!(quantity_to_bytes(pair[0]) < quantity_to_bytes(pair[1]), "{pair:?}");
-        }
-        assert!((quantity_to_bytes("1Gi") - quantity_to_bytes("1024Mi")).abs() < 1.0);
-        assert!((quantity_to_bytes("1.1Gi") - quantity_to_bytes("1181116006400m")).abs() < 1.0);
-    }
+/// Returns 0 if `quantity` is malformed. An `f64` is precise enough for every size that the CRD schema allows.
+fn quantity_to_bytes(quantity: &str) -> f64 {
+    parse_quantity(quantity).unwrap_or(0.0)
 }

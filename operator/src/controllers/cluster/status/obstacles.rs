@@ -3,10 +3,11 @@
 
 use std::time::Duration;
 
+use confman_translate::quantity::parse_quantity;
+
 use crate::controllers::cluster::model::{
     Observed, ObservedPod, StartupProblem, UNREACHABLE_GRACE_PERIOD, spec_replicas,
 };
-use crate::controllers::cluster::plan::volumes::quantity_to_bytes;
 use crate::names::ClusterNames;
 
 /// Any startup problem counts as permanent once the node has been unreachable for this long.
@@ -67,7 +68,7 @@ fn find_mistake_in_spec(observed: &Observed, ordinal: usize) -> Option<String> {
         ));
     }
     let memory = &spec.resources.as_ref()?.limits.get("memory")?.0;
-    (quantity_to_bytes(memory) < MIN_MEMORY_BYTES).then(|| {
+    (parse_quantity(memory)? < MIN_MEMORY_BYTES).then(|| {
         format!("spec.resources.limits.memory is {memory}, which is less than a megabyte: write a size such as 512Mi")
     })
 }

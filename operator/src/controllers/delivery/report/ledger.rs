@@ -1,8 +1,8 @@
 //! Reports on the changes in a namespace's ledger, from `status.watchProgress`.
 //!
-//! The ledger is the nodes' list of the changes that have not finished their rollout. The rollout controller copies it
-//! into the status of the `ConfigNamespace`, and this file turns that copy into a `Delivered` condition: for one
-//! change, or for the whole namespace if `change` is `None`. A revision here is a log index.
+//! The rollout controller copies the nodes' ledger into the status of the `ConfigNamespace`, and this file turns that
+//! copy into a `Delivered` condition: for one change, or for the whole namespace if `change` is `None`. A revision here
+//! is a log index.
 //!
 //! Four fields have similar names. `watch` is `status.watchProgress`, which has the state of the workloads, for a
 //! rollout as well as for `spec.watch`. `rollout` is `status.watchProgress.rollout`, which has the ledger's changes and

@@ -75,7 +75,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         value: None,
         key_states: Vec::new(),
         options: confman_api::publish_request::PublishingOptions::default(),
-        is_held: false,
+        is_delayed: false,
         undone: None,
         spec_digest: Digest::ZERO,
         digest: Digest::parse(DIGEST).expect("a digest"),
@@ -115,12 +115,14 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         authors_needing_review: std::collections::BTreeSet::new(),
         outdated_keys: Vec::new(),
         impact: None,
+        rollouts: Vec::new(),
         refusals: None,
         outdated: None,
         conflicts: Vec::new(),
         effective: Vec::new(),
         unsettled: Vec::new(),
         needs_admin: false,
+        subtree: None,
         native_approvals_missing: None,
         unmet_rules: Vec::new(),
     };
@@ -293,7 +295,7 @@ fn describe_plan(observed: &Observed) -> String {
     let relay = |relay: &ReviewAction| match relay {
         ReviewAction::Review(review, _) => format!("relay {} by {}", review.decision, review.reviewer),
         ReviewAction::Withdraw(review, _) => format!("withdraw by {}", review.reviewer),
-        ReviewAction::Rejected(refused) => format!("refused {} of {}", refused.reason, refused.reviewer),
+        ReviewAction::Refused(refused) => format!("refused {} of {}", refused.reason, refused.reviewer),
     };
     match plan(observed) {
         Plan::Deleting => "nothing".to_owned(),
@@ -469,7 +471,7 @@ fn committed_gitops_statuses_snapshot_is_current() {
         ("verified", checked_view(Published, "Verified")),
     ];
     let statuses = states.map(|(state, view)| (state, status_of(&applied_by_flux(view))));
-    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
+    let directory = std::fs::canonicalize("../e2e/pods/recorded").expect("the folder");
     insta::with_settings!({snapshot_path => directory, prepend_module_to_snapshot => false}, {
         insta::assert_yaml_snapshot!("requests", BTreeMap::from(statuses));
     });

@@ -1,7 +1,7 @@
 //! Decides whether the ledger may take the published values for good ones.
 //!
-//! A *record* is an entry of `status.rollouts` with stages, which says how far the projection's rollout had come. A
-//! change is *unproven* unless it is part of the record's last good files. Without a record, the last stage's
+//! A *record* is an entry of `status.rollouts` with stages, which says how far the projection's rollout had come. Its
+//! last good files decide which changes are unproven (`rollout_phase/handover.rs`). Without a record, the last stage's
 //! `ConfigMap` stands for those files.
 
 use std::cmp::Reverse;

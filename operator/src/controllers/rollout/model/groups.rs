@@ -4,7 +4,7 @@ use confman_api::ids::Period;
 use confman_api::rollout_settings::{HealthRules, PodCount, ReaderStageRules, RolloutPlan};
 use confman_crds::{ConfigNamespaceSpec, WorkloadKind, WorkloadRef};
 
-/// The workloads and checks of one stage in the manifest, or of the watch.
+/// A *group*: the workloads and checks of one stage in the manifest, or of the watch.
 pub(crate) struct Group {
     /// Position of its stage in the plan. The watch applies from the first on.
     pub(crate) position: usize,

@@ -1,15 +1,12 @@
 //! What the planner knows of the nodes' ledger and the `ConfigMap`s, and the questions that it asks about them.
 //!
-//! The *ledger* is the nodes' list of the changes that have not finished their rollout, each queued, running or failed.
-//! An *attempt* is one run of some of them through the stages and the bake. A *position* is an index into the stages,
-//! followed by two more: with two stages, 0 and 1 are the stages, 2 is the bake, and 3 (`unreached`) stands for the
-//! last good values. The *view* of a position is the values that its pods should get. A *publication* is the nodes'
-//! description of one publish, with details that the ledger lacks.
+//! Positions go beyond the stages: with two stages, 0 and 1 are the stages, 2 is the bake, and 3 (`unreached`) stands
+//! for the last good values. A *stage's view* is the last good values plus the running changes that have reached its
+//! position. A *publication* is the nodes' description of one publish, with details that the ledger lacks.
 //!
-//! A change is *covered* or *hidden* while temporary values override all of its keys. A *projection* has one *content*,
-//! or set of files, for each distinct view. A *copy* is a `ConfigMap` that pod admission gives to canary pods instead
-//! of the *shared* one that the pod template names. An *activation* is one use of a standby change, and counts as
-//! urgent.
+//! A projection has one `content`, or set of files, for each distinct view. A *copy* is a `ConfigMap` that pod
+//! admission gives to canary pods instead of the *shared* one that the pod template names. An activation of a standby
+//! change counts as urgent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,8 +39,8 @@ pub(crate) struct Observed<'a> {
     pub(crate) state: RolloutState,
     /// `status.watchProgress`, as the previous run of the planner has left it.
     pub(crate) stored_progress: WatchProgress,
-    /// Descendant namespaces that test the running changes. These are not pods.
-    pub(crate) canaries: Vec<Canary>,
+    /// Descendant namespaces that test the running changes.
+    pub(crate) selected_descendants: Vec<SelectedDescendant>,
     /// More about the ledger's changes, if [`Self::needs_publications`]. Those that wait for an ancestor are left out.
     pub(crate) publications: Vec<Publication>,
     pub(crate) projections: Vec<StagedProjection>,
@@ -62,7 +59,7 @@ pub(crate) enum PodAdmission {
 }
 
 /// A descendant that a running stage selects.
-pub(crate) enum Canary {
+pub(crate) enum SelectedDescendant {
     /// No `ConfigNamespace` at or below this path has a rollout or a watch.
     Unmonitored(NamespacePath),
     Reported(InheritedReport),

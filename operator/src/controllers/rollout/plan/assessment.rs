@@ -4,9 +4,8 @@
 //! workload of one replica. Two further checks can then fail it: many pods that lose readiness together
 //! (`find_outage`), and failures that add up over replaced pods (`symptoms`).
 //!
-//! A *member* is a workload of the rollout. Its *exposure* says whether none, some (`Selected`) or all of its pods
-//! should have the changes, and its `quota` is the number of canaries wanted. `own.excluded` lists the pods that were
-//! failing before they got the changes, which never count.
+//! A member's `quota` is the number of canaries wanted. `own.excluded` lists the pods that were failing before they got
+//! the changes, which never count.
 
 use confman_crds::{DeliveryState, ReaderProgress};
 use jiff::{SignedDuration, Timestamp};

@@ -1,15 +1,13 @@
 //! Records how a workload was doing before it got a change, so that the change is not blamed for an outage that began
 //! earlier, for a new image, or for what a change that was taken back has left behind.
 //!
-//! The *baseline* is `was_healthy`, `was_down`, `was_updating` and `template` in the workload's status, from which
-//! `health::find_other_cause` later decides on blame. It is refreshed while no pod has a running change, and kept once
-//! one does. Single pods that were already failing are *excluded* instead, so that the others can still test the
+//! A *workload's baseline* is `was_healthy`, `was_down`, `was_updating` and `template` in the workload's status, from
+//! which `health::find_other_cause` later decides on blame. It is refreshed while no pod has a running change, and kept
+//! once one does. Single pods that were already failing are *excluded* instead, so that the others can still test the
 //! change. A workload is *returning* while its pods are being replaced, usually to take a change from them.
 //!
-//! A *member* is a workload of the rollout, and its *exposure* says whether none, some (`Selected`) or all of its pods
-//! should have the running changes. `member.live` is the exposure of pods that read over HTTP while they run.
-//! `member.values` is set for a workload that must be restarted instead. `own.failed_at` is when changes were last
-//! taken back from the pods.
+//! `member.live` is the exposure of pods that read over HTTP while they run. `member.values` is set for a workload that
+//! must be restarted instead. `own.failed_at` is when changes were last taken back from the pods.
 
 use confman_api::rollout_settings::DEFAULT_HEALTH_DEADLINE;
 use confman_crds::{DeliveryState, ReaderProgress};

@@ -1,13 +1,10 @@
 //! Gives each `ConfigMap` of a rollout the view of its stage, as the nodes render it.
 //!
-//! A stage's *view* is the last good values plus the running changes that have reached that stage. If canaries get
-//! copies of a `ConfigMap`, the `ConfigMap` itself has the view of the bake, and so keeps the last good values until
-//! then. Otherwise it has the view of the first stage that uses it.
+//! If canaries get copies of a `ConfigMap`, the `ConfigMap` itself has the view of the bake, and so keeps the last good
+//! values until then. Otherwise it has the view of the first stage that uses it.
 //!
-//! A *position* is an index into the stages, followed by the bake and then by `unreached`, which stands for the last
-//! good values. A *held* `ConfigMap` has content that the nodes cannot account for, as after a restore. In `plan`,
-//! three digests are compared: `content.digest` is what the `ConfigMap` should have, `current` what it has, and
-//! `stage.digest` what the previous run meant it to have.
+//! In `plan`, three digests are compared: `content.digest` is what the `ConfigMap` should have, `current` what it has,
+//! and `stage.digest` what the previous run meant it to have.
 
 use std::time::Duration;
 

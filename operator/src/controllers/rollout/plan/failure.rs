@@ -15,7 +15,7 @@ use super::values::Exposure;
 use super::{baseline, health, unused};
 use crate::controllers::rollout::model::facts::PodState;
 use crate::controllers::rollout::model::observed::Observed;
-use crate::rollout_phase::saturating_i64;
+use crate::rollout_phase::{NOTHING_UNDONE, saturating_i64};
 
 /// Handles a failure of the rollout's own workloads or checks, and returns whether it ends the attempt.
 pub(super) fn handle(pass: &mut Pass<'_>, attempt: &AttemptView, mut failure: HealthFailure) -> bool {
@@ -51,7 +51,7 @@ pub(super) fn handle(pass: &mut Pass<'_>, attempt: &AttemptView, mut failure: He
     }
 
     let cause = format!(
-        "{} failed: {}. Nothing is undone: {why}",
+        "{} failed: {}. {NOTHING_UNDONE}: {why}",
         name(pass, &failure),
         failure.message
     );
@@ -226,7 +226,7 @@ pub(super) fn record(pass: &mut Pass<'_>, failure: &HealthFailure, suspects: &[&
         let why = failure
             .other_cause
             .map_or_else(|| blame::explain_no_undo(sources, path), str::to_owned);
-        sentences.push(format!("Nothing is undone: {why}"));
+        sentences.push(format!("{NOTHING_UNDONE}: {why}"));
     }
 
     pass.progress.failure = Some(sentences.join(". "));

@@ -1,9 +1,7 @@
 //! Describes each workload of a rollout: how it gets its values, and how many of its pods should have the running changes.
 //!
-//! A *member* is a workload that a stage or the watch lists, and a *group* is that stage or watch. A member that polls
-//! or watches over HTTP gets changes while it runs, which `live` describes. One that reads `ConfigMap`s, or reads only
-//! at start-up, must be restarted, which `values` describes. Its *exposure* says whether none, some or all of its pods
-//! should have the running changes.
+//! A member that polls or watches over HTTP gets changes while it runs, which `live` describes. One that reads
+//! `ConfigMap`s, or reads only at start-up, must be restarted, which `values` describes.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -33,6 +31,7 @@ pub(super) enum Connection {
     Lost,
 }
 
+/// A *member*: a workload that a stage or the watch lists.
 pub(super) struct Member<'a> {
     pub(super) name: WorkloadRef,
     /// The first stage that lists it.

@@ -1,13 +1,10 @@
 //! Monitors the running stage or bake, and decides whether it passes or fails.
 //!
 //! Pods, metric checks, descendants, the selection of pods and their fetches each give a `HealthSignal`, and the worst
-//! one drives the timer of the soak or bake. In this file, `Canary` and `assess_canaries` mean descendant namespaces
-//! that a stage selects, not pods. A *shortfall* is the reason why a workload has fewer canary pods than its stage asks
-//! for.
+//! one drives the timer of the soak or bake. A *shortfall* is the reason why a workload has fewer canary pods than its
+//! stage asks for.
 //!
-//! A *member* is a workload of the rollout, and a *group* is a stage or the watch. An *attempt* is one run of some
-//! changes through the stages and the bake; `attempt.stage` is `None` in the bake. A member's *exposure* says whether
-//! none, some or all of its pods should have the changes. To *propose* a step is to have it sent to the nodes.
+//! `attempt.stage` is `None` in the bake. To *propose* a step is to have it sent to the nodes.
 
 use std::time::Duration;
 
@@ -30,7 +27,7 @@ use crate::controllers::rollout::model::facts::{
     PodState, Step, Workload, elapsed_or_start, parse_time, to_duration, to_time,
 };
 use crate::controllers::rollout::model::groups::Group;
-use crate::controllers::rollout::model::observed::Canary;
+use crate::controllers::rollout::model::observed::SelectedDescendant;
 use crate::runtime::conditions::DeliveryReason;
 
 const FETCH_POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -78,7 +75,7 @@ impl<'a> Pass<'a> {
             }
         }
 
-        let (canary_signal, canary_failure) = self.assess_canaries();
+        let (descendant_signal, descendant_failure) = self.assess_descendants();
         // A metric cannot tell an activation from the outage that it is meant to end.
         let is_activation = observed.tests_only_activations();
         let (check_signal, failed_check) = if is_activation {
@@ -102,7 +99,7 @@ impl<'a> Pass<'a> {
                 return Soak::default();
             }
         }
-        if let Some(failure) = canary_failure.filter(counts) {
+        if let Some(failure) = descendant_failure.filter(counts) {
             let suspects = failure::find_suspects(self, &failure);
             failure::record(self, &failure, &suspects);
             return Soak::default();
@@ -116,7 +113,7 @@ impl<'a> Pass<'a> {
             HealthSignal::Unconfirmed
         };
         let signals = [
-            canary_signal,
+            descendant_signal,
             check_signal,
             selection_signal,
             arrival_signal,
@@ -134,7 +131,7 @@ impl<'a> Pass<'a> {
         let is_overdue = attempt.stage.is_some() && self.facts.now.duration_since(to_time(attempt.since)) > limit;
         // An urgent attempt does not wait long in a stage. An activation moves on regardless, and so does an urgent
         // change whose canary cannot be scheduled. An urgent change that holds up an activation is requeued.
-        if is_overdue && attempt.is_urgent && canary_signal == HealthSignal::Healthy {
+        if is_overdue && attempt.is_urgent && descendant_signal == HealthSignal::Healthy {
             if is_activation || self.lacks_only_room_for_canary() {
                 self.own.overdue_attempt = Some(self.own.attempt);
                 self.actions.steps.insert(0, Step::Move(RolloutStep::Advance));
@@ -189,13 +186,13 @@ impl<'a> Pass<'a> {
 
     /// Assesses the descendant namespaces that the stages select, each of which must pass its own stages. A
     /// descendant's failing pods count against the change. Its failing checks count only if a stage accepts them.
-    fn assess_canaries(&mut self) -> (HealthSignal, Option<HealthFailure>) {
+    fn assess_descendants(&mut self) -> (HealthSignal, Option<HealthFailure>) {
         let (mut signal, mut failures) = (HealthSignal::Healthy, Vec::new());
         let stages = self.observed.plan.reader_stages(usize::MAX).collect::<Vec<_>>();
-        for canary in &self.observed.canaries {
-            let report = match canary {
-                Canary::Reported(report) => report,
-                Canary::Unmonitored(path) => {
+        for descendant in &self.observed.selected_descendants {
+            let report = match descendant {
+                SelectedDescendant::Reported(report) => report,
+                SelectedDescendant::Unmonitored(path) => {
                     let mut selecting = stages.iter().filter(|stage| stage.namespaces.contains(path));
                     if selecting.any(|stage| stage.health.checks.is_empty() && stage.health.workloads.is_empty()) {
                         let why =

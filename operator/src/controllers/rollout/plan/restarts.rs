@@ -6,7 +6,6 @@
 //! Two structs are compared throughout: `values` is what the pods should have now, and `status` is what the operator
 //! has acted on so far. Both name a set of values by a short digest. If `values.all` differs from `status.values`, all
 //! pods need other values. If `values.canary` differs from `status.canary_values`, a canary begins, changes or ends.
-//! *Spared* pods have had no running change, so they can stay when one is taken back.
 //!
 //! A rolling restart is running while `status.annotation` is set, which is the value for the pod template. Single pods
 //! are listed in `status.evicting`. An Argo `Rollout` cannot roll, so a restart lists all of its pods in

@@ -1,9 +1,9 @@
 //! Chooses the pods that the nodes serve the running changes to, and tracks who has fetched them.
 //!
-//! This concerns pods that read over HTTP. A *member* is a workload of the rollout, and its `quota` is how many of its
-//! pods the stages so far ask for. A pod is *selected* once the nodes list it in the attempt. If the workload polls or
-//! watches, `member.live` is not `None` and any running pod will do. If it reads only at start-up, the restart planner
-//! chooses new pods and lists them as *exposed*, and this module passes those on.
+//! This concerns pods that read over HTTP. A member's `quota` is how many of its pods the stages so far ask for. A pod
+//! is *selected* once the nodes list it in the attempt. If the workload polls or watches, `member.live` is not `None`
+//! and any running pod will do. If it reads only at start-up, the restart planner chooses new pods and lists them as
+//! exposed, and this module passes those on.
 
 use std::collections::BTreeMap;
 

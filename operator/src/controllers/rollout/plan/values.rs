@@ -2,12 +2,9 @@
 //!
 //! Every `String` here that stands for values is a short digest of the files that this workload uses, or of the view
 //! that it reads over HTTP. For example, while a canary tests a change, `all` identifies the last good files and
-//! `canary` the changed ones. In the bake, `all` identifies the changed files and `canary` is `None`. A *position* is
-//! an index into the stages, followed by the bake and then by the last good values (`unreached`).
+//! `canary` the changed ones. In the bake, `all` identifies the changed files and `canary` is `None`.
 //!
-//! A stage's *view* is the last good values plus the running changes that have reached it. A `StagedMap` is a
-//! `ConfigMap` that the rollout writes, and its `position` is that of the view which it gets. A *held* one keeps its
-//! content after a restore. A *deploy* is an edit of a `ConfigMap` by Helm or a similar tool.
+//! A `StagedMap` is a `ConfigMap` that the rollout writes, and its `position` is that of the view which it gets.
 
 use confman_api::digest::Digest;
 use confman_crds::WorkloadStatus;
@@ -23,7 +20,7 @@ use crate::controllers::rollout::model::facts::{Pod, Workload};
 use crate::controllers::rollout::model::groups::Group;
 use crate::controllers::rollout::model::observed::{Content, Observed};
 
-/// Which pods of a workload get the running changes.
+/// A member's *exposure*: which of its pods should have the running changes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Exposure {
     None,

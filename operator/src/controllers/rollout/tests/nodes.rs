@@ -21,7 +21,7 @@ use confman_core::proposal::{
     ActivateStandby, Command, DecideRollout, FailedRollout, MoveRollout, RolloutDecision, RolloutStep, UndoRollout,
 };
 use confman_core::publish_request::{Decision, PublishingOptions};
-use confman_core::rollout::{Attempt, Batch, HeldState, Rollout, WithheldChange};
+use confman_core::rollout::{Attempt, Batch, ChangeState, Rollout, WithheldChange};
 use confman_core::rollout_settings::RolloutPlan;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
@@ -225,7 +225,7 @@ impl Nodes {
     }
 
     fn versions(&self, changes: &BTreeSet<u64>) -> Vec<Version> {
-        let held = self.ledger.held_values(|change| changes.contains(&change.index));
+        let held = self.ledger.earlier_values(|change| changes.contains(&change.index));
         let find = |namespace: &str, name: &str| {
             let key = builders::key(name);
             let Ok(version) = match held.version(&path(namespace), &key) {
@@ -371,13 +371,13 @@ impl Nodes {
             .as_ref()
             .is_some_and(|attempt| attempt.stage.is_some());
         let (state, message) = match &change.state {
-            HeldState::Running if is_in_stage => (RolloutChangeState::RollingOut, None),
-            HeldState::Running | HeldState::Paused => (RolloutChangeState::Baking, None),
-            HeldState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
-            HeldState::Queued if !change.hidden_by.is_empty() => {
+            ChangeState::Running if is_in_stage => (RolloutChangeState::RollingOut, None),
+            ChangeState::Running | ChangeState::Paused => (RolloutChangeState::Baking, None),
+            ChangeState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
+            ChangeState::Queued if !change.hidden_by.is_empty() => {
                 (RolloutChangeState::Queued, Some("hidden".to_owned()))
             }
-            HeldState::Queued => (RolloutChangeState::Queued, None),
+            ChangeState::Queued => (RolloutChangeState::Queued, None),
         };
         RolloutChangeView {
             index: change.index,

@@ -216,7 +216,7 @@ impl World {
             owner: &self.owner,
             groups: groups::from_plan(&plan, &self.owner.spec),
             stored_progress: self.progress().clone(),
-            canaries: Vec::new(),
+            selected_descendants: Vec::new(),
             publications: Vec::new(),
             projections: (0..projections.len())
                 .map(|position| self.observe_projection(position, &state))

@@ -1,7 +1,7 @@
 //! Keeps [`Deploys`] in one annotation, so that it changes together with the content, and not at all in a dry run.
 //!
 //! `Deploys` refers to files by digest, but a later merge needs their text too: the last manifest, and both sides of
-//! each edit. These are the *named* files. Those that the `ConfigMap` has now are *present*. Annotations are limited in
+//! each edit. These are the *named files*. Those that the `ConfigMap` has now are *present*. Annotations are limited in
 //! size, so `encode_within` stores less of the named files the less room there is.
 
 use std::collections::BTreeSet;

@@ -1,8 +1,8 @@
 //! All that can happen to the deploys of a `ConfigMap`. Outside this module and its siblings, nothing else changes them.
 //!
-//! The parent module defines *pending*, *staged*, *unrecorded* and *trial*. A deploy that gets a canary usually sees
-//! `Postponed` in admission, and then `Staged`, `Published` and `RolloutReported` in the deploy controller. One that
-//! gets none sees `LetThrough`, and `Recorded` once the nodes have it.
+//! A deploy that gets a canary usually sees `Postponed` in admission, and then `Staged`, `Published` and
+//! `RolloutReported` in the deploy controller. One that gets none sees `LetThrough`, and `Recorded` once the nodes have
+//! it.
 
 use confman_api::deploy::DeployProgress;
 use confman_api::digest::Digest;

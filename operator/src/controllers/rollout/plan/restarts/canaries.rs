@@ -2,13 +2,13 @@
 //!
 //! A running pod cannot become a canary, so one is evicted and its replacement gets the canary's values. With copies of
 //! `ConfigMap`s, the operator puts an *offer* into the status, which asks pod admission to point the next new pods at
-//! the copy. The offer has a number of *places*, one for each pod that may take it. A *try* is one round of
-//! replacements, and a *miss* is a replacement that started without the canary's values. The argument `quota` is the
-//! number of canaries wanted, whereas `UNDER_QUOTA` refers to a `ResourceQuota` that refuses new pods.
+//! the copy. The offer has one slot (`places`) for each pod that may take it. A *try* is one round of replacements, and
+//! it misses if a replacement starts without the canary's values. The argument `quota` is the number of canaries
+//! wanted, whereas `UNDER_QUOTA` refers to a `ResourceQuota` that refuses new pods.
 //!
 //! The `Source` says where a canary gets its values: over HTTP, from a copy, or from the shared `ConfigMap`. In
 //! `self.status`, `exposed` lists the pods that have them, `evicting` and `outdated` the pods to replace, and
-//! `annotation` is set during a rolling restart. A *lost* pod is on a node that has stopped reporting.
+//! `annotation` is set during a rolling restart.
 
 use std::cmp::Reverse;
 

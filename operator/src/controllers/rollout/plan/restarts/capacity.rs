@@ -1,7 +1,7 @@
 //! Limits evictions to what a workload's own update strategy would take away. The Eviction API honours only budgets.
 //!
 //! For example, a Deployment of four replicas with `maxUnavailable: 1` must keep three pods serving, so one is *spare*
-//! while all four are ready. A *lost* pod is on a node that has stopped reporting. `workload.replicas()` leaves those
+//! while all four are ready. A *lost pod* is on a node that has stopped reporting. `workload.replicas()` leaves those
 //! out, and `lost_places` is how many it has left out.
 
 use super::Restarts;

@@ -3,7 +3,6 @@
 //! `status.annotation` is the value that the pod template should have during a rolling restart, and `good_annotation`
 //! the one from when the pods last had only good values. `status.evicting` lists single pods to replace.
 //! `status.outdated` lists the pods of an Argo `Rollout`, which is restarted by evictions alone (`can_roll` is false).
-//! A *lost* pod is on a node that has stopped reporting.
 
 use std::cmp::Reverse;
 

@@ -49,7 +49,7 @@ impl Confman {
         Observed {
             owner: &self.owner,
             groups: groups::from_plan(&plan, &self.owner.spec),
-            canaries: Vec::new(),
+            selected_descendants: Vec::new(),
             publications: self.nodes.publications(),
             projections: names
                 .map(|name| self.observe_projection(kubernetes, &name, &state))
