@@ -1,5 +1,5 @@
 //! Chooses a command's backend: either Kubernetes objects, or *direct mode*, which uses only the HTTP API of the nodes
-//! at `--url`.
+//! at `--url`, or of the cluster that `--confman` names.
 
 pub(crate) mod http_api;
 pub(crate) mod kubernetes;
@@ -10,6 +10,7 @@ use std::time::Duration;
 use confman_api::ids::NamespacePath;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use futures::future::join;
 use tokio::time::timeout;
 
 use crate::change::proposal::Proposal;
@@ -18,7 +19,7 @@ use crate::change::value::RequestArgs;
 use crate::change::view::EffectiveView;
 use crate::client::connection::{Connection, Options};
 use crate::client::credential;
-use crate::client::location::ConfigLocation;
+use crate::client::location::{ConfigLocation, read_candidates};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
@@ -48,11 +49,40 @@ pub(crate) enum Backend {
 }
 
 impl Backend {
+    /// Given `--confman` and an absolute path, someone who may not list `ConfigNamespace`s uses only the nodes.
     pub(crate) async fn select(options: &Options, target: Target<'_>) -> Result<Self, Failure> {
         if Box::pin(is_direct_mode(options, target)).await {
             return Ok(Self::Direct(Box::new(NodeConnection::connect_direct(options)?)));
         }
-        Ok(Self::Kubernetes(Box::new(Connection::open(options)?)))
+        let connection = Box::new(Connection::open(options)?);
+        if let Target::Namespace(path) | Target::Location(path) = target
+            && needs_no_object(options, path)
+            && !Box::pin(connection.may_list::<ConfigNamespace>()).await?
+        {
+            return Box::pin(Self::through_login(&connection, Some(path))).await;
+        }
+        Ok(Self::Kubernetes(connection))
+    }
+
+    /// Like [`Self::select`], for a command that only reads from the nodes. It needs objects only to resolve a name, to
+    /// find the cluster, or to find the topmost namespace if there is no `path`.
+    pub(crate) async fn select_to_read(options: &Options, path: Option<&str>) -> Result<Self, Failure> {
+        if !options.no_kubernetes && needs_no_object(options, path.unwrap_or("/")) {
+            let connection = Box::new(Connection::open(options)?);
+            if path.is_some() || !Box::pin(connection.may_list::<ConfigNamespace>()).await? {
+                return Box::pin(Self::through_login(&connection, path)).await;
+            }
+        }
+        Box::pin(Self::select(options, path.map_or(Target::Any, Target::Location))).await
+    }
+
+    /// Uses Kubernetes only to reach the nodes and to log in.
+    async fn through_login(connection: &Connection, path: Option<&str>) -> Result<Self, Failure> {
+        let cluster = Box::pin(connection.select_cluster(None)).await?;
+        // The path only helps to choose a credential. That of a nested key may not parse.
+        let location = path.and_then(|path| parse_location(path).ok());
+        let nodes = Box::pin(NodeConnection::for_cluster(connection, &cluster, location.as_ref())).await?;
+        Ok(Self::Direct(Box::new(nodes)))
     }
 
     /// Returns the connection to Kubernetes, if requests are its objects.
@@ -97,14 +127,31 @@ impl Backend {
         }
     }
 
+    /// Like [`Self::read`], before a request for the namespace at `location`.
+    pub(crate) async fn read_with_config_sets(&self, location: &ConfigLocation) -> Result<EffectiveView, Failure> {
+        let (Some(connection), Some((name, _))) = (self.kubernetes(), &location.object) else {
+            return self.read(location.namespace.as_str()).await;
+        };
+        // The request will be checked against the `ConfigSet`s. That check reports a failure to list them.
+        let sets = Box::pin(connection.recall_config_sets(name));
+        join(Box::pin(self.read(name)), sets).await.0
+    }
+
     /// Reads the permanent values of a namespace. Fails early if no request could be submitted for it.
     pub(crate) async fn read_to_change(&self, namespace: &str, wait: WaitArgs) -> Result<EffectiveView, Failure> {
         self.check_wait(wait)?;
         let view = self.read(namespace).await?;
-        if self.kubernetes().is_some() {
-            view.require_object_name()?;
-        }
-        Box::pin(view.into_permanent()).await
+        let Some(connection) = self.kubernetes() else {
+            return Box::pin(view.into_permanent()).await;
+        };
+        // The request will be checked against the `ConfigSet`s. That check reports a failure to list them.
+        let name = view.require_object_name()?.to_owned();
+        let (view, _) = join(
+            Box::pin(view.into_permanent()),
+            Box::pin(connection.recall_config_sets(&name)),
+        )
+        .await;
+        view
     }
 
     /// Fails if this backend can never wait as requested.
@@ -151,7 +198,12 @@ impl Backend {
     }
 }
 
-/// Returns whether a command should use direct mode.
+/// Returns whether both the cluster and the place in it are known without a `ConfigNamespace`.
+fn needs_no_object(options: &Options, path: &str) -> bool {
+    options.confman.is_some() && path.starts_with('/')
+}
+
+/// Returns whether a command should do without Kubernetes altogether.
 ///
 /// `--no-kubernetes` always selects it. Otherwise it needs `--url`, a token or API key, and no Kubernetes option such
 /// as `-n`. These are also valid for commands that go through Kubernetes, so the target decides. An absolute path to
@@ -190,12 +242,12 @@ pub(crate) async fn is_direct_mode(options: &Options, target: Target<'_>) -> boo
 async fn is_in_kubernetes(connection: &Connection, target: Target<'_>) -> Result<bool, Failure> {
     match target {
         Target::Location(path) => {
-            let location = ConfigLocation::resolve(&connection.list().await?, path);
+            let location = ConfigLocation::resolve(&Box::pin(read_candidates(connection, path)).await?, path);
             Ok(location.is_ok_and(|location| location.object.is_some()))
         }
         Target::Request(name) => {
             if is_http_id(name) {
-                return Ok(connection.find::<PublishRequest>(name).await?.is_some());
+                return Ok(connection.recall_json::<PublishRequest>(name).await?.is_some());
             }
             Ok(!connection.list_some_requests().await?.is_empty())
         }
@@ -214,7 +266,7 @@ pub(crate) async fn connect_to_location(
     options: &Options,
     path: Option<&str>,
 ) -> Result<(NodeConnection, ConfigLocation), Failure> {
-    let backend = Backend::select(options, path.map_or(Target::Any, Target::Location)).await?;
+    let backend = Box::pin(Backend::select_to_read(options, path)).await?;
     backend.connect(path).await
 }
 

@@ -12,14 +12,14 @@ use confman_api::ids::NamespacePath;
 use confman_api::listing::Paging;
 use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use futures::future::join;
 use kube::ResourceExt as _;
 use kube::config::Kubeconfig;
 
-use crate::client::connection::{Connection, Options};
+use crate::client::connection::{Connection, NAMESPACE_FIELD, OpenedClients, Options};
 use crate::client::credential;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::governance::Governed;
-use crate::output::suggestion::shell_quote;
 use crate::request::{format_target, inbox, is_final, is_undoable, requester};
 use crate::text::{sanitize, shown_path};
 
@@ -28,6 +28,13 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Global options on the command line being completed, such as `--context bob`.
 static TYPED_OPTIONS: OnceLock<Options> = OnceLock::new();
+
+/// The word that is being completed.
+static TYPED_WORD: OnceLock<String> = OnceLock::new();
+
+pub(crate) fn record_typed_word(word: &str) {
+    TYPED_WORD.get_or_init(|| word.to_owned());
+}
 
 /// Parses the global options of the line that is being completed.
 pub(crate) fn record_typed_options(command: Command) {
@@ -121,21 +128,36 @@ pub(crate) fn namespaces() -> Vec<CompletionCandidate> {
     })
 }
 
-/// Returns candidates for the keys that appear in a page of publish requests, plus a `NAMESPACE/` prefix for each
-/// `ConfigNamespace`.
+/// Returns a `NAMESPACE/` prefix for each `ConfigNamespace`, or the keys of the one that is typed.
 pub(crate) fn keys() -> Vec<CompletionCandidate> {
+    let typed = TYPED_WORD.get().and_then(|word| word.split_once('/'));
     let found = query_api_server(async |connection| {
-        let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
-        let requests = connection.list_some_requests().await.unwrap_or_default();
-        let keys = requests.iter().map(|request| &request.spec);
-        let keys = keys.flat_map(|spec| {
-            spec.keys()
-                .map(|key| format!("{}/{}", spec.namespace_ref.name, to_shown(key)))
-        });
-        let namespaces = objects.iter().map(|object| format!("{}/", object.name_any()));
-        shell_safe_candidates(namespaces.chain(keys))
+        let words = match typed {
+            Some((name, _)) if !name.is_empty() => Box::pin(requested_keys(connection, name)).await,
+            Some(_) | None => {
+                let names = connection.list_names::<ConfigNamespace>().await.unwrap_or_default();
+                names.into_iter().map(|name| name + "/").collect()
+            }
+        };
+        shell_safe_candidates(words.into_iter())
     });
     or_from_nodes(found, key_paths)
+}
+
+/// Returns the keys in a page of the publish requests for the `ConfigNamespace` called `name`, and its own prefix.
+async fn requested_keys(connection: &Connection, name: &str) -> Vec<String> {
+    let (object, requests) = join(
+        Box::pin(connection.recall_json::<ConfigNamespace>(name)),
+        Box::pin(connection.list_where::<PublishRequest>(NAMESPACE_FIELD, name, 1)),
+    )
+    .await;
+    let mut words = Vec::from_iter(object.ok().flatten().map(|_| format!("{name}/")));
+    for PublishRequest { spec, .. } in requests.unwrap_or_default() {
+        if spec.namespace_ref.name == name {
+            words.extend(spec.keys().map(|key| format!("{name}/{}", to_shown(key))));
+        }
+    }
+    words
 }
 
 /// Returns candidates for the issued API keys that are not revoked.
@@ -199,10 +221,12 @@ fn or_from_nodes(
     shell_safe_candidates(words.into_iter())
 }
 
-/// Converts `words` to candidates, dropping those that need shell quoting. Completion scripts expand candidates
+/// Converts `words` to candidates, dropping those that a shell would change. Completion scripts expand candidates
 /// (`compgen -W`, `eval`), so a key such as `$(command)` must not be offered.
 fn shell_safe_candidates(words: impl Iterator<Item = String>) -> Vec<CompletionCandidate> {
-    let safe: BTreeSet<_> = words.filter(|word| shell_quote(word) == *word).collect();
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:@%+=,".contains(letter);
+    let is_safe = |word: &String| !word.is_empty() && word.chars().all(is_plain);
+    let safe: BTreeSet<_> = words.filter(is_safe).collect();
     safe.into_iter().map(CompletionCandidate::new).collect()
 }
 
@@ -256,8 +280,12 @@ fn look_up<T>(found: impl Future<Output = Option<Vec<T>>>) -> Vec<T> {
     found.ok().and_then(Result::ok).flatten().unwrap_or_default()
 }
 
+/// Each lookup has a runtime of its own, so it cannot use the clients of another.
 fn typed_options() -> Options {
-    TYPED_OPTIONS.get().cloned().unwrap_or_default()
+    Options {
+        opened: OpenedClients::default(),
+        ..TYPED_OPTIONS.get().cloned().unwrap_or_default()
+    }
 }
 
 #[cfg(test)]

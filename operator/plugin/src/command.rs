@@ -183,6 +183,9 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
     if options.output == Format::Github && !is_validate {
         return Err(FailureKind::Usage.with_message("only `validate` prints GitHub annotations"));
     }
+    if options.output == Format::Csv && !matches!(&command, Command::Audit(args) if args.prints_csv()) {
+        return Err(FailureKind::Usage.with_message("only `audit` prints CSV, without --values, --verify or --follow"));
+    }
     match command {
         Command::Validate(args) => validate::run(&options, &args),
         Command::Diff(args) => Box::pin(diff::run(&options, &args)).await,

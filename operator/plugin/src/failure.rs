@@ -34,27 +34,42 @@ pub(crate) enum FailureKind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Failure {
     pub(crate) kind: FailureKind,
+    /// The first line is the cause, and any further lines are advice.
     pub(crate) message: String,
 }
 
 impl Failure {
-    /// Keeps the kind and the first line, and replaces the rest.
-    pub(crate) fn with_advice(&self, advice: &str) -> Self {
-        let cause = self.message.lines().next().unwrap_or_default();
-        self.kind.with_message(format!("{cause}\n{advice}"))
+    /// Returns what went wrong.
+    pub(crate) fn cause(&self) -> &str {
+        self.message.lines().next().unwrap_or_default()
     }
 
-    /// Returns whether the API server refused a request because the caller lacks a permission.
+    /// Returns what to do about it.
+    pub(crate) fn advice(&self) -> Option<&str> {
+        self.message.split_once('\n').map(|(_, advice)| advice)
+    }
+
+    /// Keeps the kind and the cause, and replaces the advice.
+    pub(crate) fn with_advice(&self, advice: &str) -> Self {
+        self.kind.with_message(format!("{}\n{advice}", self.cause()))
+    }
+
+    /// Puts `first` before the advice, if there is any.
+    pub(crate) fn prepend_advice(&mut self, first: &str) {
+        if let Some(advice) = self.advice() {
+            *self = self.with_advice(&format!("{first}\n{advice}"));
+        }
+    }
+
+    /// Returns whether the API server refused a request because the caller lacks a permission. The words are the API
+    /// server's, which the cause quotes.
     pub(crate) fn is_forbidden(&self) -> bool {
-        self.message
-            .lines()
-            .next()
-            .is_some_and(|line| line.contains(" is forbidden: "))
+        self.cause().contains(" is forbidden: ")
     }
 }
 
 impl FailureKind {
-    /// Returns the process exit code. Keep in sync with the table in `docs/reference/kubectl-confman.md`.
+    /// Returns the process exit code. Keep in sync with the list in `--help` (`cli/args.rs`).
     const fn exit_code(self) -> u8 {
         match self {
             Self::BrokenPipe => 0,

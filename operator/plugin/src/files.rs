@@ -314,19 +314,24 @@ pub(crate) fn print_messages(messages: &[Message]) {
 }
 
 /// Formats a message as `warning: FILE:LINE: KEY: text`, followed by the flags that would resolve it.
-pub(crate) fn format_message(message: &Message) -> String {
-    let file = if message.file == "-" { "(stdin)" } else { &message.file };
-    let location = message
-        .line
-        .map_or_else(|| file.to_owned(), |line| format!("{file}:{line}"));
-    let severity = message.severity.to_string();
-    let shown_key = to_shown(message.key.as_deref().unwrap_or_default());
-    let key: &str = &shown_key;
-    let parts = [&severity, &location, key, &message.text];
-    let parts: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
+fn format_message(message: &Message) -> String {
     let fixes = message.fixes.iter().map(|fix| {
         let value = fix.value.map_or_else(|| fix.option.to_uppercase(), str::to_owned);
         format!("\n  {:<20} {}", format!("--{} {value}", fix.option), fix.effect)
     });
-    std::iter::once(parts.join(": ")).chain(fixes).collect()
+    let line = format!("{}: {}", message.severity, describe_message(message));
+    std::iter::once(line).chain(fixes).collect()
+}
+
+/// Formats a message as `FILE:LINE: KEY: text`.
+pub(crate) fn describe_message(message: &Message) -> String {
+    let file = if message.file == "-" { "(stdin)" } else { &message.file };
+    let location = message
+        .line
+        .map_or_else(|| file.to_owned(), |line| format!("{file}:{line}"));
+    let shown_key = to_shown(message.key.as_deref().unwrap_or_default());
+    let key: &str = &shown_key;
+    let parts = [location.as_str(), key, message.text.as_str()];
+    let parts: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
+    parts.join(": ")
 }

@@ -162,8 +162,8 @@ pub(crate) struct PendingLoosening {
     pub(crate) object: String,
     path: String,
     /// The freeze message, if a freeze delays the approved change.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    held: Option<String>,
+    #[serde(rename = "held", skip_serializing_if = "Option::is_none")]
+    delay: Option<String>,
     #[serde(flatten)]
     pending: PendingGovernance,
 }
@@ -176,11 +176,11 @@ pub(crate) async fn pending_loosenings<K: Governed>(
     let mut loosenings = Vec::new();
     for object in connection.list::<K>().await? {
         let state = object.governance_state();
-        let (Some(pending), held) = (state.pending, state.hold_reason()) else {
+        let (Some(pending), delay) = (state.pending, state.hold_reason()) else {
             continue;
         };
         let may_await =
-            |user: &KubernetesUser| held.is_none() && !user.is_among(std::slice::from_ref(&pending.requested_by));
+            |user: &KubernetesUser| delay.is_none() && !user.is_among(std::slice::from_ref(&pending.requested_by));
         if let Some(inbox) = &mut inbox
             && !inbox.has(&object.cluster_ref(), &pending.request_id, may_await).await
         {
@@ -189,7 +189,7 @@ pub(crate) async fn pending_loosenings<K: Governed>(
         loosenings.push(PendingLoosening {
             object: object.qualified_name(),
             path: state.path.to_owned(),
-            held: held.map(str::to_owned),
+            delay: delay.map(str::to_owned),
             pending: pending.clone(),
         });
     }
@@ -202,8 +202,8 @@ pub(crate) fn format_table(loosenings: &[PendingLoosening]) -> String {
     };
     let mut table = Table::new(&["LOOSER GOVERNANCE", "PATH", "REQUESTED BY", "LOOSENS"]);
     for loosening in loosenings {
-        let (held, pending) = (&loosening.held, &loosening.pending);
-        let state = if held.is_some() { "(approved, frozen) " } else { "" };
+        let (delay, pending) = (&loosening.delay, &loosening.pending);
+        let state = if delay.is_some() { "(approved, frozen) " } else { "" };
         table.add_row([
             loosening.object.as_str().into(),
             loosening.path.as_str().into(),
@@ -263,7 +263,7 @@ impl GovernanceDiff {
             Ok(found) => Self::verify_and_build(&object.qualified_name(), pending, &found),
             Err(failure) => Ok(Self {
                 loosened_settings: pending.loosens.clone(),
-                fetch_error: failure.message.lines().next().map(str::to_owned),
+                fetch_error: Some(failure.cause().to_owned()),
                 // The nodes know every pending request, so "not found" means that the status describes something else.
                 is_truncated: is_truncated(pending) || failure.kind == FailureKind::NotFound,
                 ..Self::default()
@@ -288,8 +288,8 @@ impl GovernanceDiff {
             named.collect::<Vec<_>>().join("\n")
         });
         let reason = found.governance.as_ref().and_then(|change| {
-            // The request's reason lists the loosened settings. For a new namespace, an explanation precedes that list;
-            // extract it.
+            // The request's reason lists the loosened settings. For a new namespace, an explanation precedes that list,
+            // and is stored nowhere else.
             let (why, _) = found.reason.as_ref()?.split_once(&change.loosenings().first()?.what)?;
             why.strip_suffix(": ")
         });
@@ -297,14 +297,14 @@ impl GovernanceDiff {
         let by_meaning = review.and_then(|review| review.settings.as_ref()?.to_diff());
         let difference = by_meaning.as_ref().or(review.and_then(|review| review.diff.as_ref()));
         let approvals = review.and_then(inheritance::governance_approvals);
-        let held = review.and_then(|review| review.waiting.as_ref());
+        let delay = review.and_then(|review| review.waiting.as_ref());
         Ok(Self {
             loosened_settings: loosened.unwrap_or_default(),
             settings_diff: difference.map_or_default(format_unified) + &format_review_settings(found),
             effective_changes: inheritance::effective_lines(found),
             reason: reason.unwrap_or_default().to_owned(),
             approvals: approvals.unwrap_or_default(),
-            hold_reason: held.map_or_default(|held| held.message.clone()),
+            hold_reason: delay.map_or_default(|delay| delay.message.clone()),
             fetch_error: None,
             unknown_content: found.unknown_content.clone(),
             is_truncated: false,

@@ -3,6 +3,7 @@
 
 pub(crate) mod actions;
 pub(crate) mod closed_pipe;
+pub(crate) mod csv;
 pub(crate) mod log_time;
 pub(crate) mod suggestion;
 pub(crate) mod table;
@@ -22,6 +23,14 @@ tokio::task_local! {
     static WRITES_TO_STDERR: ();
     /// Collects the text for standard output while a command decides where it goes.
     static CAPTURED: RefCell<String>;
+    /// Collects the notices of one of several concurrent calls.
+    static BUFFERED_NOTICES: RefCell<Vec<String>>;
+}
+
+/// Runs `work`, and returns its notices instead of printing them.
+pub(crate) async fn hold_notices<T>(work: impl Future<Output = T>) -> (T, Vec<String>) {
+    let collect = async { (work.await, BUFFERED_NOTICES.with(RefCell::take)) };
+    BUFFERED_NOTICES.scope(RefCell::default(), collect).await
 }
 
 /// Runs `work`, and returns the text that it would write to standard output.
@@ -52,12 +61,14 @@ pub(crate) enum Format {
     Markdown,
     /// Annotations for GitHub Actions; `validate` only.
     Github,
+    /// For a spreadsheet; `audit` only.
+    Csv,
 }
 
 impl Format {
     pub(crate) fn print(self, data: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), Failure> {
         match self {
-            Self::Table | Self::Wide | Self::Markdown | Self::Github => write(&text()),
+            Self::Table | Self::Wide | Self::Markdown | Self::Github | Self::Csv => write(&text()),
             Self::Json => write(&(serde_json::to_string_pretty(data).map_err(|error| serialize_error(&error))? + "\n")),
             Self::Yaml => write(&to_yaml(data, confman_api::yaml::from_json)?),
         }
@@ -129,7 +140,10 @@ fn map_write_error(result: io::Result<()>) -> Result<(), Failure> {
 
 /// Prints a notice or warning to standard error, keeping standard output for the result.
 pub(crate) fn print_notice(text: &str) {
-    anstream::eprintln!("{text}");
+    let buffered = BUFFERED_NOTICES.try_with(|buffered| buffered.borrow_mut().push(text.to_owned()));
+    if buffered.is_err() {
+        anstream::eprintln!("{text}");
+    }
 }
 
 /// Returns whether a person would see a prompt, so that an optional one is worth asking.

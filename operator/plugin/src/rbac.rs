@@ -2,7 +2,9 @@
 
 use confman_api::access::Role;
 use confman_api::principal::Principal;
-use confman_translate::cluster_roles::{CLUSTER_ADMIN_ROLE, EDIT_ROLE, GOVERNOR_ROLE, REVIEWER_ROLE, VIEW_ROLE};
+use confman_translate::cluster_roles::{
+    CLUSTER_ADMIN_ROLE, EDIT_ROLE, GOVERNOR_ROLE, REACH_NODES_ROLE, REVIEWER_ROLE, VIEW_ROLE,
+};
 use confman_translate::kubectl::bind_role_command;
 
 /// The `ClusterRole`s of a team, each with the weakest Confman role that needs it.
@@ -22,6 +24,7 @@ pub(crate) fn refusal_advice(message: &str) -> Option<String> {
                       Kubernetes cluster admin to run this";
         return Some(advice.to_owned());
     }
+    // The API server passes on only the text of admission's denial.
     if message.contains("the verb `govern`") && !message.contains(GOVERNOR_ROLE) {
         return Some(format!("Ask for the role {GOVERNOR_ROLE}"));
     }
@@ -29,10 +32,9 @@ pub(crate) fn refusal_advice(message: &str) -> Option<String> {
     let (verb, refusal) = refusal.split_once(" resource \"")?;
     let (resource, scope) = refusal.split_once('"')?;
     if resource.starts_with("pods") {
-        let advice = "Ask for the role confman-reach-nodes in the Kubernetes namespace of the cluster, or give the URL of a \
-                      node with --url";
         return Some(format!(
-            "{advice}.\nIf you were just onboarded, try again: {NEW_ROLE_DELAY}"
+            "Ask for the role {REACH_NODES_ROLE} in the Kubernetes namespace of the cluster, or give the URL of a node \
+             with --url.\nIf you were just onboarded, try again: {NEW_ROLE_DELAY}"
         ));
     }
     let Some(role) = role_for(verb, resource) else {
@@ -54,12 +56,13 @@ pub(crate) fn refusal_advice(message: &str) -> Option<String> {
 fn role_for(verb: &str, resource: &str) -> Option<&'static str> {
     let is_read = matches!(verb, "get" | "list" | "watch");
     match resource {
+        "confmanclusters" if verb == "get" => Some(REACH_NODES_ROLE),
         "configsets" | "publishrequests" | "confignamespaces" | "confmanclusters" if is_read => Some(VIEW_ROLE),
         "configsets" | "publishrequests" => Some(EDIT_ROLE),
         "publishrequests/status" => Some(REVIEWER_ROLE),
         "confignamespaces" | "confignamespaces/status" | "confmanclusters/status" => Some(GOVERNOR_ROLE),
         "confmanclusters" => Some(CLUSTER_ADMIN_ROLE),
-        "confmanlogins" | "confmanlogins/status" => Some(VIEW_ROLE),
+        "confmanlogins" | "confmanlogins/status" => Some(REACH_NODES_ROLE),
         _ => None,
     }
 }
@@ -78,6 +81,7 @@ mod tests {
         };
         for (verb, resource, role) in [
             ("list", "publishrequests", VIEW_ROLE),
+            ("get", "confmanclusters", REACH_NODES_ROLE),
             ("create", "configsets", EDIT_ROLE),
             ("patch", "publishrequests/status", REVIEWER_ROLE),
             ("create", "confignamespaces", GOVERNOR_ROLE),
@@ -86,7 +90,7 @@ mod tests {
             let command = format!("kubectl -n shop create rolebinding {role}-ada --clusterrole={role} --user=ada");
             assert!(advice(verb, resource).ends_with(&command), "{verb} {resource}");
         }
-        assert!(advice("create", "pods/portforward").contains("confman-reach-nodes"));
+        assert!(advice("create", "pods/portforward").contains(REACH_NODES_ROLE));
         assert!(advice("patch", "deployments").ends_with("the permission to patch deployments"));
     }
 

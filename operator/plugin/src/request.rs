@@ -9,10 +9,13 @@ pub(crate) mod difference;
 pub(crate) mod erasure;
 pub(crate) mod inbox;
 pub(crate) mod named;
+pub(crate) mod on_nodes;
 pub(crate) mod outcome;
 pub(crate) mod purge;
 pub(crate) mod select;
+pub(crate) mod served;
 pub(crate) mod standby;
+pub(crate) mod subtree;
 pub(crate) mod unknown;
 pub(crate) mod view;
 pub(crate) mod waiting;
@@ -168,8 +171,9 @@ pub(crate) fn outdated_message(status: &PublishRequestStatus) -> Option<&str> {
 /// Returns the message that explains why `publishAt` or a freeze delays an approved request.
 pub(crate) fn hold_reason(status: &PublishRequestStatus) -> Option<&str> {
     let mut conditions = status.conditions.iter();
-    let held = conditions.find(|it| it.type_ == "Approved" && ["Scheduled", "Frozen"].contains(&it.reason.as_str()))?;
-    Some(&held.message)
+    let delayed =
+        conditions.find(|it| it.type_ == "Approved" && ["Scheduled", "Frozen"].contains(&it.reason.as_str()))?;
+    Some(&delayed.message)
 }
 
 /// Returns whether the undo window is open and unused. The nodes also check that the keys have not changed since.

@@ -14,9 +14,11 @@ use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::governance::Governed;
 use crate::request::inbox;
+use crate::{concurrent, optional};
 
 /// Commands must work with Kubernetes alone, so they wait only this long for the nodes' list.
 const LIST_TIMEOUT: Duration = Duration::from_secs(10);
+const WITHOUT_OBJECT: &str = "requests without an object";
 
 /// The object that a request came from. `namespace` is a Kubernetes namespace.
 #[derive(Clone, Copy)]
@@ -91,30 +93,38 @@ async fn name_of_governed<K: Governed>(
     Ok(is_pending.then(|| object.qualified_name()))
 }
 
-/// Lists the open requests that have no object, or only those that await the caller. Empty if the nodes do not say.
+/// Lists the open requests that have no object, or only those that await the caller. Warns if the nodes do not say.
 pub(crate) async fn list_open_without(nodes: &NodeConnection, waiting_for_me: bool) -> Vec<PublishRequestItem> {
-    let filter = RequestFilter {
-        waiting_for_me,
-        ..RequestFilter::default()
-    };
-    let open = inbox::list_open(nodes, filter).await.unwrap_or_default();
-    let mut found = Vec::new();
-    // A listing names the object of a `PublishRequest`, but not that of a governance change.
-    for item in open.into_iter().filter(|item| item.name.is_none()) {
-        let request = nodes.client.get_publish_request(&item.id).await.ok().flatten();
-        if request.is_some_and(|request| ReviewObject::of(&request).is_none()) {
-            found.push(item);
-        }
-    }
-    found
+    let listed = Box::pin(read_open_without(nodes, waiting_for_me)).await;
+    optional::or_warn(WITHOUT_OBJECT, listed).unwrap_or_default()
 }
 
 /// Like [`list_open_without`], for a command that has not connected to the nodes.
 pub(crate) async fn find_open_without(connection: &Connection, waiting_for_me: bool) -> Vec<PublishRequestItem> {
-    let listed = async {
-        let nodes = NodeConnection::connect(connection, None).await.ok()?;
-        Some(list_open_without(&nodes, waiting_for_me).await)
+    let listed = Box::pin(async {
+        let nodes = NodeConnection::connect(connection, None).await?;
+        read_open_without(&nodes, waiting_for_me).await
+    });
+    let listed = optional::look_up_within(LIST_TIMEOUT, WITHOUT_OBJECT, listed).await;
+    listed.unwrap_or_default()
+}
+
+async fn read_open_without(nodes: &NodeConnection, waiting_for_me: bool) -> Result<Vec<PublishRequestItem>, Failure> {
+    let filter = RequestFilter {
+        waiting_for_me,
+        ..RequestFilter::default()
     };
-    let listed = tokio::time::timeout(LIST_TIMEOUT, Box::pin(listed)).await;
-    listed.ok().flatten().unwrap_or_default()
+    let mut unnamed = inbox::list_open(nodes, filter).await?;
+    // A listing names the object of a `PublishRequest`, but not that of a governance change.
+    unnamed.retain(|item| item.name.is_none());
+    let requests = concurrent::all(unnamed.iter().map(|item| nodes.client.get_publish_request(&item.id))).await;
+
+    let mut found = Vec::new();
+    for (item, request) in unnamed.into_iter().zip(requests) {
+        let request = request.map_err(|error| nodes.to_failure(&format!("read {}", item.id), &error))?;
+        if request.is_some_and(|request| ReviewObject::of(&request).is_none()) {
+            found.push(item);
+        }
+    }
+    Ok(found)
 }

@@ -4,10 +4,12 @@ use confman_api::client::RequestFilter;
 use confman_api::ids::{ConfigKey, NamespacePath, Period, RequestId, StandbyName, Timestamp};
 use confman_api::internal::RequestState;
 use confman_api::publish_request::PublishRequestItem;
+use futures::future::join;
 use serde::Serialize;
 
 use crate::backend::http_api::get_request;
 use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::concurrent;
 use crate::failure::Failure;
 use crate::output::table::{Cell, ERROR, Table, WARNING};
 use crate::text::{comma_separated, excerpt, shown_keys};
@@ -72,9 +74,10 @@ pub(crate) async fn list_approved(
 /// Lists the standby changes that the caller can read in `namespace` and below, without the details that
 /// [`list_with_details`] adds.
 pub(crate) async fn list(nodes: &NodeConnection, namespace: Option<NamespacePath>) -> Result<Vec<Standby>, Failure> {
-    let mut all = list_approved(nodes, namespace.clone()).await?;
     let within = namespace.as_ref();
-    let activations = collect_pages(async |paging| nodes.client.list_activations(within, &paging).await).await;
+    let activations = collect_pages(async |paging| nodes.client.list_activations(within, &paging).await);
+    let (all, activations) = join(Box::pin(list_approved(nodes, namespace.clone())), Box::pin(activations)).await;
+    let mut all = all?;
     let activations = activations.map_err(|error| nodes.to_failure("list the activations", &error))?;
     // An activation whose standby change was replaced or withdrawn gets its own row, since it may have other keys.
     for active in activations.into_iter().filter_map(Standby::from_item) {
@@ -94,13 +97,16 @@ pub(crate) async fn list_with_details(
     namespace: Option<NamespacePath>,
 ) -> Result<Vec<Standby>, Failure> {
     let mut all = list(nodes, namespace).await?;
-    for standby in &mut all {
-        if standby.keys.is_empty() {
-            let request = get_request(nodes, standby.id.as_str()).await?;
-            standby.keys = request.changes.into_iter().map(|change| change.key).collect();
-        }
-    }
+    let change_sets = all.iter_mut().filter(|standby| standby.keys.is_empty());
+    let reads = concurrent::all(change_sets.map(|standby| add_keys(nodes, standby))).await;
+    reads.into_iter().collect::<Result<(), Failure>>()?;
     Ok(all)
+}
+
+async fn add_keys(nodes: &NodeConnection, standby: &mut Standby) -> Result<(), Failure> {
+    let request = get_request(nodes, standby.id.as_str()).await?;
+    standby.keys = request.changes.into_iter().map(|change| change.key).collect();
+    Ok(())
 }
 
 pub(crate) fn format_table(all: &[Standby]) -> String {

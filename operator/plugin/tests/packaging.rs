@@ -23,7 +23,7 @@ fn krew_manifest_is_valid() {
 
 #[test]
 fn downloads_do_not_use_api_group_domain() {
-    for file in [include_str!("../krew.yaml"), include_str!("../../../e2e/scripts/dist")] {
+    for file in [include_str!("../krew.yaml"), include_str!("../../../e2e/release/dist")] {
         assert!(!file.contains("confman.io"), "the project does not own it: {file}");
     }
 }

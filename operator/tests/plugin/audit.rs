@@ -124,6 +124,37 @@ async fn listing_says_when_it_stops_at_the_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn exceptions_list_an_undo_but_not_the_approved_change() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let audit = |arguments: &str| terminal.capture(&format!("kubectl confman audit {arguments}"));
+    publish(&terminal, "red");
+    publish(&terminal, "green --undo-window 1h");
+    assert_shows(&audit("payments/colour --exceptions"), 0, &["No exception"]);
+
+    let history = audit("payments/colour --kind config.published -o json").0;
+    let history: Value = serde_json::from_str(&history).expect("it is JSON");
+    let request = history["items"][0]["detail"]["requestName"].as_str().expect("a name");
+    let undone = terminal.capture_confirmed(&format!("kubectl confman undo {request} -m '=1+1'"));
+    assert_shows(&undone, 0, &[]);
+
+    assert_shows(
+        &audit("payments --exceptions --since 90d"),
+        0,
+        &["undo", "user:ada", "colour"],
+    );
+    let csv = audit("payments/colour --exceptions --since 2020-01-01 -o csv");
+    let row = r#""undo","request.undone","user:ada","/teams/payments","","colour""#;
+    assert_shows(&csv, 0, &[r#""time","exception""#, row, r#""'=1+1""#]);
+    assert_eq!(csv.0.trim_end().lines().count(), 2, "{}", csv.0);
+
+    assert_shows(&audit("payments --until 2020-01-01"), 0, &["No event"]);
+    assert_shows(&audit("payments --since 1h --until 2h"), 2, &["before --since"]);
+    assert_shows(&audit("--verify -o csv"), 2, &["only `audit` prints CSV"]);
+    assert_ne!(audit("payments/color --exceptions").1, Some(0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn operator_records_outcome_of_watch() {
     let cluster = Cluster::serving().await;
     let terminal = cluster.terminal();

@@ -190,3 +190,61 @@ async fn request_that_is_replaced_during_the_prompt_is_refused() {
     assert_eq!(published(&terminal, "payments/swapped"), None);
     assert_eq!(published(&terminal, "payments/kept").as_deref(), Some("2"));
 }
+
+/// Declares `/teams/PATH` with the roles of `payments` and these `settings`.
+pub(crate) async fn declare(cluster: &Cluster, name: &str, path: &str, settings: &Value) {
+    let mut spec = World::payments_spec();
+    spec["path"] = json!(format!("/teams/{path}"));
+    for (field, value) in settings.as_object().expect("fields") {
+        spec[field] = value.clone();
+    }
+    let created = cluster.world.create("platform", "confignamespaces", name, spec).await;
+    created.expect("platform governs");
+    let namespaces = cluster.world.api::<ConfigNamespace>("admin").await;
+    namespaces.wait_condition(name, "Ready", "True").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn batch_passes_no_freeze_rollout_or_protected_descendant() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
+    let confirm = |line: &str| terminal.capture_confirmed(&format!("kubectl confman {line}"));
+    let await_rollout = async |parts: &[&str]| {
+        eventually("the rollout gets there", async || {
+            let (screen, _) = run("rollout status staged");
+            ensure(parts.iter().all(|part| screen.contains(part)), screen)
+        })
+        .await;
+    };
+    let stages = json!([{"name": "canary", "readers": ["key:canary"], "soak": "1h"}]);
+    for (name, path, settings) in [
+        ("frozen", "frozen", json!({})),
+        ("staged", "staged", json!({"rollout": {"stages": stages}})),
+        ("parent", "parent", json!({})),
+        ("prod", "parent/prod", json!({"workflow": {"minApprovers": 2}})),
+    ] {
+        Box::pin(declare(&cluster, name, path, &settings)).await;
+    }
+    assert_shows(&run("freeze frozen --until 2h -m sale --context platform"), 0, &[]);
+    await_rollout(&["idle"]).await;
+    assert_shows(&run("submit staged/colour red"), 0, &[]);
+    assert_shows(&confirm("approve --context bob"), 0, &["published"]);
+    await_rollout(&["stage canary"]).await;
+
+    for name in ["payments", "frozen", "staged", "parent"] {
+        assert_shows(&run(&format!("submit {name}/port 4317")), 0, &[]);
+    }
+    let first = confirm("approve -l tier!=db --context bob");
+    assert_shows(&first, 0, &["Approve 4 requests?", "is frozen", "1 of 2 approvals"]);
+    let ports = ["payments", "frozen", "parent"].map(|name| published(&terminal, &format!("{name}/port")));
+    assert_eq!(ports, [Some("4317".to_owned()), None, None], "{}", first.0);
+    await_rollout(&["stage canary", "colour", "port"]).await;
+    assert_shows(&run("get staged/port"), 0, &["4317", "a rollout withholds"]);
+
+    // Only the descendant still needs Cleo.
+    let second = confirm("approve -l tier!=db --context cleo");
+    assert_shows(&second, 0, &["Approve 1 request?", "published"]);
+    assert_eq!(published(&terminal, "parent/prod/port").as_deref(), Some("4317"));
+    assert_eq!(published(&terminal, "frozen/port"), None);
+}

@@ -3,8 +3,10 @@
 
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster};
 use confman_launcher::processes::workspace_binary;
-use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::api::{ApiExt as _, conditions};
 use confman_operator_testing::wait::eventually;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::Api;
 use serde_json::json;
 
 use crate::cluster::{Cluster, OPS_API_KEY};
@@ -15,6 +17,7 @@ use crate::ui::Console;
 type CommandOutput = (String, Option<i32>);
 
 const DELETE_PROD: &str = "delete /teams/payments/prod --yes";
+const DELETE_SERVICE: &str = "delete /teams/payments --recursive --yes";
 
 fn run(terminal: &Terminal, user: &str, arguments: &str) -> CommandOutput {
     terminal.capture(&format!("kubectl confman --context {user} {arguments}"))
@@ -172,16 +175,104 @@ async fn deletion_of_a_namespace_is_decided_as_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn closed_http_channel_also_stops_a_login() {
+async fn login_decides_a_deletion_where_only_kubernetes_is_open() {
     let workflow = json!({"requireApproval": true, "minApprovers": 1, "channels": ["kubernetes"]});
     let cluster = Cluster::with_defaults(json!({"workflow": workflow})).await;
     let terminal = &cluster.terminal();
     let id = request_deletion_of_prod(&cluster, terminal).await;
 
+    decide_as_told(terminal, "bob", "approve", &id, "published");
+}
+
+/// Gives `/teams/payments` a value, and a child with a `ConfigSet` and the `ConfigMap` `app`.
+async fn create_service(cluster: &Cluster, terminal: &Terminal) -> Api<ConfigMap> {
+    publish_colour(terminal, "red");
+    let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
+    let spec = json!({"clusterRef": {"name": "demo"}, "path": "/teams/payments/prod",
+        "projections": [{"configMapName": "app", "format": "keys"}]});
+    let metadata = json!({"name": "prod", "labels": {"kustomize.toolkit.fluxcd.io/name": "apps"}});
+    namespaces
+        .must_create(json!({"metadata": metadata, "spec": spec}))
+        .await;
+    namespaces.wait_condition("prod", "Ready", "True").await;
+
+    let sets = cluster.world.api::<ConfigSet>("ada").await;
+    let spec = json!({"namespaceRef": {"name": "prod"}, "values": {"limit": 4}});
+    sets.must_create(json!({"metadata": {"name": "limits"}, "spec": spec}))
+        .await;
+    sets.wait_reason("limits", "WaitingForReviews").await;
+    decide_as_told(terminal, "bob", "approve", "limit", "published");
+    sets.wait_condition("limits", "Ready", "True").await;
+    namespaces.wait_condition("prod", "Projected", "True").await;
+    cluster.world.operator_api::<ConfigMap>().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recursive_deletion_stalls_the_objects_that_remain() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    let maps = Box::pin(create_service(&cluster, terminal)).await;
+
+    let listed = [
+        "/teams/payments/prod",
+        "colour",
+        "limit",
+        "user:ada",
+        "/app: deleted",
+        "Flux brings it back",
+        "/limits",
+    ];
+    let asked = run(terminal, "platform", DELETE_SERVICE);
+    assert_shows(&asked, 0, &listed);
+    let id = request_id(&asked);
+    assert_shows(&run(terminal, "bob", &format!("review {id}")), 0, &listed);
+    let (among_many, _) = run(terminal, "bob", &format!("review {id} pr-999999"));
+    assert!(among_many.contains("is read and approved alone"), "{among_many}");
+    decide_as_told(terminal, "bob", "approve", &id, "published");
+
+    let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
+    for name in ["payments", "prod"] {
+        assert!(namespaces.wait_reason(name, "NamespaceDeleted").await.contains(&id));
+        let conditions = conditions(&namespaces.must_get(name).await);
+        let holding = conditions.iter().filter(|it| it.status == "True");
+        assert_eq!(holding.map(|it| it.type_.as_str()).collect::<Vec<_>>(), ["Stalled"]);
+    }
+    maps.wait_gone("app").await;
+    let sets = cluster.world.api::<ConfigSet>("ada").await;
+    sets.wait_reason("limits", "NamespaceDeleted").await;
+    assert_shows(&run(terminal, "platform", DELETE_SERVICE), 4, &[]);
+
+    let again = json!({"metadata": {"annotations": {"confman.io/governance-stamp": "again"}}});
+    namespaces.merge("payments", &again).await.expect("platform governs");
+    namespaces.wait_condition("payments", "GovernancePending", "True").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recursive_deletion_outlasts_pruning_and_removes_the_config_maps() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    let maps = Box::pin(create_service(&cluster, terminal)).await;
+    let id = request_id(&run(terminal, "platform", DELETE_SERVICE));
+
+    cluster.world.api::<ConfigSet>("ada").await.must_delete("limits").await;
+    let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
+    for name in ["prod", "payments"] {
+        namespaces.must_delete(name).await;
+    }
+    eventually("a path is released", async || {
+        let refused = run(terminal, "platform", "delete /teams/payments --recursive");
+        if refused.0.contains("has left") {
+            Ok(())
+        } else {
+            Err(refused)
+        }
+    })
+    .await;
+    maps.must_get("app").await;
+
     let approve = read_request(terminal, "bob", &format!("approve {id}"));
-    assert_shows(&run(terminal, "bob", &approve), 3, &["workflow.channels"]);
-    let reject = read_request(terminal, "bob", &format!("reject {id}"));
-    assert_shows(&run(terminal, "bob", &reject), 0, &["rejected"]);
+    assert_shows(&run(terminal, "bob", &approve), 0, &["published"]);
+    maps.wait_gone("app").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -220,7 +311,7 @@ async fn values_that_outlive_their_object_are_deleted_once_it_is_back() {
     assert_shows(
         &run_until(terminal, delete_all, 3).await,
         3,
-        &["ConfigNamespace", "apply one first"],
+        &["ConfigNamespace", "apply one first", "--recursive"],
     );
 
     cluster.world.create_payments().await;

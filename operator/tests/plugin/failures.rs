@@ -39,7 +39,7 @@ pub(crate) async fn add_namespace(cluster: &Cluster, terminal: &Terminal, name: 
     assert_shows(&terminal.capture(&ready), 0, &[]);
 }
 
-async fn wait_for_rollout(terminal: &Terminal, part: &str) {
+pub(crate) async fn wait_for_rollout(terminal: &Terminal, part: &str) {
     eventually(part, async || {
         let (screen, _) = terminal.capture("kubectl confman rollout status payments");
         ensure(screen.contains(part), screen)
@@ -47,7 +47,7 @@ async fn wait_for_rollout(terminal: &Terminal, part: &str) {
     .await;
 }
 
-async fn add_rollout(terminal: &Terminal) {
+pub(crate) async fn add_rollout(terminal: &Terminal) {
     let stages = json!([{"name": "canary", "readers": ["key:canary"], "soak": "1h"}]);
     let patch = json!({"spec": {"rollout": {"stages": stages}}});
     let patch = format!("kubectl --context platform patch confignamespace/payments --type merge --patch '{patch}'");

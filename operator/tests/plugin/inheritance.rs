@@ -329,3 +329,16 @@ async fn doctor_finds_idle_keywords_and_unprotected_inherited_values() {
     let response = request.send().await.expect("an answer");
     assert_eq!(response.status(), 200, "{:?}", response.text().await);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn status_counts_the_approvals_of_a_child_that_came_after_the_request() {
+    let tree = Hierarchy::new(Cluster::serving().await).await;
+    let name = tree.submit("payments/limit 1", &[]);
+    assert_shows(&tree.run("status --context bob"), 0, &["needs nobody else"]);
+
+    tree.create_child(json!({"workflow": {"minApprovers": 2}})).await;
+    tree.namespaces.wait_condition("eu", "Ready", "True").await;
+    let review = tree.run(&format!("review {name} --context bob"));
+    assert_shows(&review, 0, &["1 other person must approve"]);
+    assert_shows(&tree.run("status --context bob"), 0, &["(needs 1 approval)"]);
+}

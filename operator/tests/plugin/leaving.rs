@@ -167,3 +167,24 @@ async fn dismiss_warns_before_it_disarms_a_switch() {
         &["DisarmsStandby", "throttle", "PendingReview"],
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lookup_lists_the_open_and_scheduled_requests_of_a_leaver() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    approve(terminal, "submit payments/later 1 --publish-at 2h");
+    check(terminal, "submit payments/open 2", 0, &[]);
+
+    let lookup = "whoami --as user:ada --context bob";
+    let (screen, _) = terminal.capture(&format!("kubectl confman {lookup}"));
+    let commands: Vec<_> = screen
+        .lines()
+        .filter_map(|it| it.split_once("confman reject "))
+        .collect();
+    assert_eq!(commands.len(), 2, "{screen}");
+    for (_, request) in commands {
+        let rejected = terminal.capture_confirmed(&format!("kubectl confman reject {request} --context bob"));
+        assert_shows(&rejected, 0, &["rejected"]);
+    }
+    check(terminal, lookup, 0, &["No other open requests"]);
+}

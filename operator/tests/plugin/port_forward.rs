@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
@@ -19,8 +19,19 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::cluster::Cluster;
 
+/// The API calls that a proxy has seen, each as its method and URL.
+pub(crate) type Calls = Arc<Mutex<Vec<String>>>;
+
 /// Returns the proxy's URL. It authenticates as the admin, so kubeconfigs choose their user by impersonation.
 pub(crate) async fn start_proxy(clusters: &[&Cluster]) -> (String, AbortOnDropHandle<std::io::Result<()>>) {
+    start_recording_proxy(clusters, Calls::default()).await
+}
+
+/// Like [`start_proxy`], and adds each call to `calls`.
+pub(crate) async fn start_recording_proxy(
+    clusters: &[&Cluster],
+    calls: Calls,
+) -> (String, AbortOnDropHandle<std::io::Result<()>>) {
     let route = |it: &&Cluster| {
         let path = format!("/api/v1/namespaces/{}/pods/demo-0/portforward", it.world.namespace);
         (path, it.nodes.http_address(0))
@@ -28,6 +39,8 @@ pub(crate) async fn start_proxy(clusters: &[&Cluster]) -> (String, AbortOnDropHa
     let nodes: Arc<BTreeMap<_, _>> = Arc::new(clusters.iter().map(route).collect());
     let client = confman_operator_testing::kubernetes::client("admin").await;
     let router = axum::Router::new().fallback(async move |request: Request| {
+        let call = format!("{} {}", request.method(), request.uri());
+        calls.lock().expect("no holder has panicked").push(call);
         if let Some(node) = nodes.get(request.uri().path()) {
             return accept(request, *node);
         }

@@ -1,5 +1,7 @@
 //! `promote` shows what it would do, asks at a terminal, and can carry a single request.
 
+use serde_json::json;
+
 use crate::cluster::Cluster;
 use crate::failures::{add_namespace, check, publish};
 use crate::reviews::assert_shows;
@@ -54,4 +56,20 @@ async fn promotion_is_previewed_and_carries_one_request() {
     );
     check(terminal, "get prod/app.yaml", &["url: prod-db", "pool: 8"]);
     check(terminal, &promote, &["nothing to promote"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn key_of_a_config_set_is_promoted_as_a_patch() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    add_namespace(&cluster, terminal, "prod", "/prod").await;
+    publish(terminal, "submit payments/pool 8");
+    let spec = json!({"namespaceRef": {"name": "prod"}, "values": {"pool": 5, "port": 80}});
+    let created = cluster.world.create("ada", "configsets", "app", spec).await;
+    created.expect("ada edits");
+
+    let refused = terminal.capture("kubectl confman promote payments prod >patch.yaml");
+    assert_shows(&refused, 3, &["a ConfigSet lists pool", "nothing was submitted"]);
+    let patch = "kubectl patch configset app --type merge --patch-file patch.yaml -o 'jsonpath={.spec.values}'";
+    assert_shows(&terminal.capture(patch), 0, &[r#"{"pool":8,"port":80}"#]);
 }

@@ -17,8 +17,8 @@ const CONFIRM_PROMPT: &str = "[y/N] ";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn documented_transcripts_match_actual_output() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/kubectl-confman.md");
-    let page = std::fs::read_to_string(&path).expect("the page can be read");
+    let path = Path::new("../docs/reference/kubectl-confman.md");
+    let page = std::fs::read_to_string(path).expect("the page can be read");
     let cluster = Cluster::serving().await;
     let terminal = cluster.terminal();
     let recorded = tokio::task::spawn_blocking(move || record(&page, &terminal)).await;
@@ -27,10 +27,10 @@ async fn documented_transcripts_match_actual_output() {
         .expect("it does not panic")
         .replace(&cluster.world.namespace, "config");
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
-        std::fs::write(&path, recorded).expect("the page can be written");
+        std::fs::write(path, recorded).expect("the page can be written");
         return;
     }
-    let page = std::fs::read_to_string(&path).expect("the page can be read");
+    let page = std::fs::read_to_string(path).expect("the page can be read");
     for (committed, now) in page.lines().zip(recorded.lines()) {
         assert_eq!(
             normalize(committed),

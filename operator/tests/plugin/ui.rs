@@ -12,6 +12,7 @@ use tokio::process::Child;
 
 use crate::cluster::Cluster;
 use crate::enable_review::start_owned_shop;
+use crate::failures::{add_rollout, publish, wait_for_rollout};
 use crate::reviews::assert_shows;
 use crate::terminal::Terminal;
 
@@ -94,8 +95,8 @@ async fn two_users_review_in_browser() {
     let second = Console::start(&terminal, "bob").await;
     // The browser test applies the console's YAML with this terminal's kubectl.
     let variable = |name: &str| terminal.capture(&format!("printenv {name}")).0.trim().to_owned();
-    let status = tokio::process::Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/console"))
-        .arg("test-kubectl")
+    let status = tokio::process::Command::new("../e2e/build/console")
+        .args(["test-kubectl", "kubectl.spec.ts", "kubectl-admin.spec.ts"])
         .env("PATH", variable("PATH"))
         .env("CONFMAN_UI_KUBECONFIG", variable("KUBECONFIG"))
         .env("CONFMAN_UI_ADA", &first.link)
@@ -104,6 +105,35 @@ async fn two_users_review_in_browser() {
         .status()
         .await;
     assert!(status.expect("the script runs").success());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Node.js and Chromium; make test-all runs it"]
+async fn change_is_taken_back_in_browser_during_its_rollout() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    publish(&terminal, "submit payments/pool small");
+    add_rollout(&terminal).await;
+    let name = publish(&terminal, "submit payments/pool huge --undo-window 1h");
+    wait_for_rollout(&terminal, "stage canary").await;
+
+    let bob = Console::start(&terminal, "bob").await;
+    // A run empties its output directory, and the other browser test may run at the same time.
+    let status = tokio::process::Command::new("../e2e/build/console")
+        .args(["test-kubectl", "kubectl-rollout.spec.ts"])
+        .arg("--output=test-results/kubectl-rollout")
+        .env("CONFMAN_UI_BOB", &bob.link)
+        .env("CONFMAN_UI_ROLLOUT", NAMESPACE)
+        .status()
+        .await;
+    assert!(status.expect("the script runs").success());
+
+    wait_for_rollout(&terminal, "idle").await;
+    let value = bob.call("/api/v1/config/teams/payments/pool", None, 200).await;
+    assert_eq!(value["value"], "small");
+    let object = cluster.world.api::<PublishRequest>("admin").await.must_get(&name).await;
+    let reviews = object.status.expect("a status").reviews;
+    assert!(reviews.iter().any(|review| review.decision == "Undo"), "{reviews:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -177,7 +207,16 @@ async fn console_acts_as_kubeconfig_user_for_link_holder() {
     assert!(restore["expectedRevision"].is_u64(), "{restore}");
     assert_eq!(ada.decide(&restore, "withdraw", 200).await["state"], "Withdrawn");
 
-    assert_eq!(ada.decide(&request, "undo", 200).await["undone"]["by"], "user:ada");
+    // Neither a dry run nor the digest of another one undoes anything.
+    let id = request["id"].as_str().expect("an ID");
+    let plan = ada.decide(&request, "undo?dryRun=true", 200).await;
+    let other = format!("undo?digest={}", confman_operator_testing::world::DIGEST);
+    ada.decide(&request, &other, 412).await;
+    let unchanged = ada.call(&format!("/api/v1/publish-requests/{id}"), None, 200).await;
+    assert_eq!(unchanged["undone"], Value::Null);
+
+    let undo = format!("undo?digest={}", plan["digest"].as_str().expect("a digest"));
+    assert_eq!(ada.decide(&request, &undo, 200).await["undone"]["by"], "user:ada");
     let name = request["object"]["name"].as_str().expect("it has an object");
     let object = cluster.world.api::<PublishRequest>("admin").await.must_get(name).await;
     assert_eq!(object.status.expect("a status").reviews[1].decision, "Undo");

@@ -328,7 +328,7 @@ fn no_format_shows_a_secret_or_lets_text_escape() {
 fn shipped_examples_are_valid() {
     let checkout = Checkout::new();
     std::os::unix::fs::symlink(
-        concat!(env!("CARGO_MANIFEST_DIR"), "/.."),
+        std::fs::canonicalize("..").expect("the repository"),
         checkout.0.path().join("repo"),
     )
     .expect("a link can be made");
@@ -369,6 +369,15 @@ fn warnings_of_admission_are_given() {
         0,
         &["freezes nothing", "may have rounded", "leave them out"],
     );
+}
+
+#[test]
+fn warning_hides_no_error_in_the_same_field() {
+    let checkout = Checkout::new();
+    let too_deep = (0..40).fold(json!(9_007_199_254_740_994_u64), |inner, _| json!([inner]));
+    let spec = json!({"namespaceRef": {"name": "shop"}, "key": "id", "operation": "Put", "value": too_deep});
+    checkout.write("c.yaml", shop(&json!({})) + &object("PublishRequest", "one", &spec));
+    checkout.check("-f c.yaml", 3, &["may have rounded", "levels deep"]);
 }
 
 #[test]

@@ -167,8 +167,9 @@ pub(crate) async fn create_and_await_acceptance(
     connection: &Connection,
     request: PublishRequest,
 ) -> Result<WaitOutcome<PublishRequest>, Failure> {
-    let (mut name, mut is_new) = create_or_reuse(connection, request.clone()).await?;
-    let mut accepted = wait_until_accepted(connection, &name).await;
+    let (stored, mut is_new) = create_or_reuse(connection, request.clone()).await?;
+    let mut name = stored.name_any();
+    let mut accepted = wait_until_accepted(connection, stored).await;
     // The cluster treats a re-applied manifest as a duplicate. A user who repeats the command wants a new request, even
     // if the earlier object is gone, so retry under the next name.
     let mut duplicates = Vec::new();
@@ -178,9 +179,9 @@ pub(crate) async fn create_and_await_acceptance(
     {
         duplicates.push(outcome.object.clone());
         match create_or_reuse(connection, request.clone()).await {
-            Ok(next) => {
-                (name, is_new) = next;
-                accepted = wait_until_accepted(connection, &name).await;
+            Ok((next, is_next_new)) => {
+                (name, is_new) = (next.name_any(), is_next_new);
+                accepted = wait_until_accepted(connection, next).await;
             }
             Err(failure) => (is_new, accepted) = (false, Err(failure)),
         }
@@ -200,17 +201,29 @@ pub(crate) async fn create_and_await_acceptance(
     accepted
 }
 
-async fn wait_until_accepted(connection: &Connection, name: &str) -> Result<WaitOutcome<PublishRequest>, Failure> {
-    outcome::wait_for_request(connection, name, Some(ACCEPT_TIMEOUT), |object| {
+async fn wait_until_accepted(
+    connection: &Connection,
+    stored: Box<PublishRequest>,
+) -> Result<WaitOutcome<PublishRequest>, Failure> {
+    let name = stored.name_any();
+    let inspect = |object: &PublishRequest| {
         let waiting = || {
             let status = object.status.as_ref().filter(|status| status.digest.is_some())?;
             if status.required_approvals == Some(0) {
                 return Some(Ok(describe_unreviewed(object, status)));
             }
-            Some(Ok(pending_message(name, status)))
+            Some(Ok(pending_message(&name, status)))
         };
-        outcome::final_outcome(object).or_else(waiting)
-    })
+        outcome::to_step(object, outcome::final_outcome(object).or_else(waiting))
+    };
+    let advice = format!("explain {name}");
+    Box::pin(outcome::watch_from(
+        connection,
+        *stored,
+        &advice,
+        Some(ACCEPT_TIMEOUT),
+        inspect,
+    ))
     .await
 }
 
@@ -254,20 +267,23 @@ async fn can_reuse(connection: &Connection, existing: &PublishRequest) -> Result
     Ok(requester.is_some_and(|requester| caller.is_same_user(&requester.username)))
 }
 
-/// Creates the object under its content-derived name, and returns the name and whether the object is new. An open
+/// Creates the object under its content-derived name, and returns the stored object and whether it is new. An open
 /// request with that name is reused; a finished or rejected one leads to a numbered name.
-async fn create_or_reuse(connection: &Connection, mut request: PublishRequest) -> Result<(String, bool), Failure> {
+async fn create_or_reuse(
+    connection: &Connection,
+    mut request: PublishRequest,
+) -> Result<(Box<PublishRequest>, bool), Failure> {
     let api = connection.api::<PublishRequest>();
     let base_name = request.name_any();
     for number in 2..=MAX_IDENTICAL_REQUESTS {
         let name = request.name_any();
         match api.create(&PostParams::default(), &request).await {
-            Ok(_) => return Ok((name, true)),
+            Ok(created) => return Ok((Box::new(created), true)),
             Err(kube::Error::Api(status)) if status.code == 409 && status.reason == "AlreadyExists" => {
                 let existing = connection.get_request(&name).await?;
                 if can_reuse(connection, &existing).await? {
                     print_notice(&format!("{name} already requests this change"));
-                    return Ok((name, false));
+                    return Ok((Box::new(existing), false));
                 }
                 request.metadata.name = Some(format!("{base_name}-{number}"));
             }

@@ -52,7 +52,7 @@ impl Backend {
             return Ok(None);
         };
         // An admin needs no access to these objects.
-        if matches!(connection.find::<PublishRequest>(name).await, Ok(Some(_))) {
+        if matches!(connection.recall_json::<PublishRequest>(name).await, Ok(Some(_))) {
             return Ok(None);
         }
         let Some(id) = RequestId::parse(name).ok().filter(|_| is_uid(name) || is_http_id(name)) else {
@@ -76,7 +76,7 @@ impl Backend {
     pub(crate) async fn nodes_of_request(&self, name: &str) -> Result<(NodeConnection, String), Failure> {
         match self {
             Self::Kubernetes(connection) => {
-                let object = connection.get_request(name).await?;
+                let object = connection.recall_request(name).await?;
                 Box::pin(kubernetes::nodes_of_object(connection, &object)).await
             }
             Self::Direct(nodes) if is_uid(name) || is_http_id(name) => Ok((nodes.as_ref().clone(), name.to_owned())),

@@ -100,14 +100,15 @@ pub(crate) fn parse_future_time(text: &str) -> Result<Timestamp, String> {
     parse_time_after(text, now())
 }
 
-/// Parses a time, or a duration before now.
+/// Parses a time, a date for its start in UTC, or a duration before now.
 pub(crate) fn parse_past_time(text: &str) -> Result<Timestamp, String> {
     if let Ok(period) = Period::parse(text) {
         return Ok(Timestamp::from_millis(
             now().as_millis() - i64::from(period.as_secs()) * 1000,
         ));
     }
-    Timestamp::parse(text).map_err(|_| "give a time like 2026-03-01T12:00:00Z, or a duration like 1h".to_owned())
+    let time = Timestamp::parse(text).or_else(|_| Timestamp::parse(&format!("{text}T00:00:00Z")));
+    time.map_err(|_| "give a time like 2026-03-01T12:00:00Z, a date like 2026-03-01, or a duration like 1h".to_owned())
 }
 
 fn parse_time_after(text: &str, start: Timestamp) -> Result<Timestamp, String> {

@@ -2,7 +2,10 @@
 //! in a dry run. Only they can read every schema that applies.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use confman_api::change_set::ChangeSetBody;
+use confman_api::client::ClientError;
 use confman_api::ids::ConfigKey;
 use confman_api::value::{ConfigValue, ValueType};
 
@@ -43,10 +46,13 @@ impl SensitiveKeys {
         let mut body = proposal.to_body(args)?;
         // An object names its co-authors as Kubernetes users, which the HTTP API does not take.
         body.on_behalf_of.clear();
-        match view.nodes.client.plan_change_set(&body).await {
-            Ok(plan) => {
-                let sensitive = plan.key_changes().into_iter().filter(|change| change.sensitive);
-                found.marked.extend(sensitive.map(|change| change.key));
+        // A command asks this for its preview, and again before it submits.
+        let question =
+            serde_json::to_string(&body).map_err(|error| FailureKind::Runtime.with_message(error.to_string()))?;
+        let ask = Box::pin(find_in_dry_run(view, &body));
+        match view.sensitive_keys.get(&question, ask).await {
+            Ok(keys) => {
+                found.marked.extend(keys);
                 found.unknown.clear();
             }
             // A Kubernetes user who may submit can have a credential for the nodes that only reads.
@@ -58,6 +64,12 @@ impl SensitiveKeys {
         }
         Ok(found)
     }
+}
+
+async fn find_in_dry_run(view: &EffectiveView, body: &ChangeSetBody) -> Result<Vec<ConfigKey>, Arc<ClientError>> {
+    let plan = view.nodes.client.plan_change_set(body).await.map_err(Arc::new)?;
+    let sensitive = plan.key_changes().into_iter().filter(|change| change.sensitive);
+    Ok(sensitive.map(|change| change.key).collect())
 }
 
 /// Fails if an object with several values would show a sensitive one. The cluster rejects such an object too, but only

@@ -3,9 +3,10 @@
 //! parsed.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
-use confman_api::client::KeyFilter;
+use confman_api::client::{ClientError, KeyFilter};
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::value::ConfigValue;
@@ -17,8 +18,10 @@ use serde_json::{Value, json};
 use crate::change::value::{RequestArgs, to_spec_field};
 use crate::client::connection::Connection;
 use crate::client::location::ConfigLocation;
+use crate::client::memo::Memo;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
+use crate::optional;
 use crate::output::{print_notice, warnings};
 use crate::text::{sanitize, shown_keys};
 
@@ -30,6 +33,8 @@ pub(crate) struct EffectiveView {
     /// The keys whose temporary change is left out of `values`, each with the namespace's own live version or 0.
     temporary: BTreeMap<ConfigKey, u64>,
     pub(crate) nodes: NodeConnection,
+    /// The sensitive keys that dry runs have found, by the body of the dry run.
+    pub(super) sensitive_keys: Memo<Vec<ConfigKey>, Arc<ClientError>>,
 }
 
 impl EffectiveView {
@@ -66,6 +71,7 @@ impl EffectiveView {
             values,
             temporary: BTreeMap::new(),
             nodes: nodes.clone(),
+            sensitive_keys: Memo::default(),
         })
     }
 
@@ -175,6 +181,18 @@ impl EffectiveView {
         })
     }
 
+    /// Lists the `ConfigSet`s of this namespace. Empty if the caller may not list them, and with a warning on any other
+    /// failure.
+    pub(crate) async fn config_sets(&self, connection: &Connection) -> Vec<ConfigSet> {
+        let Some(name) = &self.object else {
+            return Vec::new();
+        };
+        match connection.recall_config_sets(name).await {
+            Err(failure) if failure.is_forbidden() => Vec::new(),
+            listed => optional::or_warn("the ConfigSets that list these keys", listed).unwrap_or_default(),
+        }
+    }
+
     /// Builds one request for `changes`, where `None` deletes a key. The cluster rejects it if any of the keys has
     /// changed since this view was read.
     pub(crate) async fn build_request(
@@ -184,9 +202,7 @@ impl EffectiveView {
         request_args: &RequestArgs,
     ) -> Result<PublishRequest, Failure> {
         let object = self.require_object_name()?;
-        // The `ConfigSet`s are needed only for a warning, so continue if the caller may not list them.
-        let sets = connection.list::<ConfigSet>().await.unwrap_or_default();
-        for set in sets.iter().filter(|set| set.spec.namespace_ref.name == object) {
+        for set in self.config_sets(connection).await {
             let listed = config_set::desired_values(&set.spec).unwrap_or_default();
             if let Some((key, _)) = changes
                 .iter()
@@ -214,11 +230,7 @@ impl EffectiveView {
 
 /// Returns a line to append to an error message if the `ConfigNamespace` is not ready.
 async fn not_ready_note(connection: &Connection, name: &str) -> Option<String> {
-    let namespaces = connection.list::<ConfigNamespace>().await.ok()?;
-    let status = namespaces
-        .into_iter()
-        .find(|object| object.name_any() == name)?
-        .status?;
+    let status = Box::pin(connection.get::<ConfigNamespace>(name)).await.ok()?.status?;
     let mut conditions = status.conditions.into_iter();
     let ready = conditions.find(|condition| condition.type_ == "Ready" && condition.status != "True")?;
     Some(format!(

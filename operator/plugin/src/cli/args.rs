@@ -262,11 +262,12 @@ mod tests {
         let repeated = |line: &[&str]| {
             let line = ["kubectl-confman"].iter().chain(line);
             let matches = Args::command().try_get_matches_from(line).expect("valid arguments");
-            suggestion::options_to_repeat(&Args::command(), &matches).concat()
+            let options = suggestion::options_to_repeat(&Args::command(), &matches);
+            options.iter().map(ToString::to_string).collect::<String>()
         };
         assert_eq!(repeated(&["review"]), "");
         let options = repeated(&["-n", "apps", "review", "--context", "bob's laptop", "-o", "wide"]);
-        assert_eq!(options, r" -n apps --context 'bob'\''s laptop'");
+        assert_eq!(options, r#" -n apps --context "bob's laptop""#);
         let line = "get a/b --api-key open-sesame --as ada --as-group a --as-group b";
         let options = repeated(&line.split(' ').collect::<Vec<_>>());
         assert_eq!(options, " --as ada --as-group a --as-group b");

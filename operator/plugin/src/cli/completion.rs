@@ -25,6 +25,7 @@ pub(crate) fn words_to_complete(words: impl IntoIterator<Item = OsString>) -> Op
 
 pub(crate) fn complete(words: Vec<OsString>) -> Result<(), Failure> {
     candidates::record_typed_options(Args::command());
+    candidates::record_typed_word(words.last().and_then(|word| word.to_str()).unwrap_or_default());
     output::write(&render_candidates(words)?)
 }
 

@@ -6,9 +6,10 @@ use confman_crds::{ClusterRef, ConfigNamespace, ConfmanCluster};
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, with_nodes_only_advice};
 use crate::client::version;
 use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::optional::or_warn;
 
 impl Connection {
     /// Like [`Self::find_cluster`], but fails if the cluster is too old.
@@ -18,10 +19,17 @@ impl Connection {
         Ok(cluster)
     }
 
+    /// Like [`Self::find_cluster`], but returns the cluster as this command recently read it.
+    pub(super) async fn recall_cluster(&self, reference: Option<&ClusterRef>) -> Result<Box<ConfmanCluster>, Failure> {
+        let key = format!("{:?}", (&self.namespace, self.named_cluster().as_ref().or(reference)));
+        let find = Box::pin(async { self.find_cluster(reference).await.map(Box::new) });
+        self.known.clusters.get(&key, find).await
+    }
+
     /// Fails if the cluster is too old, for a command that would otherwise write an object and wait for the operator in
     /// vain. Such a command needs no right to read the cluster, so one that cannot be read passes.
     pub(crate) async fn check_version(&self, reference: &ClusterRef) -> Result<(), Failure> {
-        let found = Box::pin(self.find_cluster(Some(reference))).await;
+        let found = self.recall_cluster(Some(reference)).await;
         found.map_or(Ok(()), |cluster| version::check_object(&cluster))
     }
 
@@ -43,7 +51,7 @@ impl Connection {
                 .get_cluster(namespace.as_ref().unwrap_or(&self.namespace), name)
                 .await;
         }
-        let local = self.list().await?;
+        let local = self.list().await.map_err(with_nodes_only_advice)?;
         if !local.is_empty() {
             return exactly_one(local, &self.namespace);
         }
@@ -60,14 +68,17 @@ impl Connection {
         self.options.confman.as_deref().map(parse_cluster_ref)
     }
 
-    /// Fetches the clusters in other Kubernetes namespaces that `namespaces` refer to, skipping unreadable ones.
+    /// Fetches the clusters in other Kubernetes namespaces that `namespaces` refer to, and warns of a failure.
     pub(crate) async fn fetch_external_clusters(&self, namespaces: &[ConfigNamespace]) -> Vec<ConfmanCluster> {
         let found = self
             .external_cluster_refs(namespaces)
             .into_iter()
             .map(|(namespace, name)| self.get_cluster(namespace, name));
         let found = futures::future::join_all(found).await;
-        found.into_iter().filter_map(Result::ok).collect()
+        found
+            .into_iter()
+            .filter_map(|cluster| or_warn("a ConfmanCluster", cluster))
+            .collect()
     }
 
     /// Returns the Kubernetes namespace and name of each cluster outside this namespace that `namespaces` refer to.

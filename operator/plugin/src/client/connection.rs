@@ -1,27 +1,33 @@
 //! Global options and the connection to the Kubernetes API server. The server is found as kubectl finds it, and all
 //! requests use the caller's own credentials.
 
-use std::collections::BTreeSet;
-use std::fmt::Debug;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Debug};
 use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use clap::builder::FalseyValueParser;
 use confman_api::causes::with_causes;
 use confman_api::names::is_uid;
-use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, UNARCHIVED_REQUESTS};
+use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest, UNARCHIVED_REQUESTS};
 use k8s_openapi::NamespaceResourceScope;
-use kube::api::{DeleteParams, ListParams, Preconditions};
+use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
+use kube::api::{DeleteParams, GetParams, ListParams, PostParams, Preconditions, Request};
 use kube::{Api, Client, Config, Resource, ResourceExt as _};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::client::kubeconfig;
+use crate::client::known::Known;
+use crate::client::{api_server, kubeconfig};
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::Format;
 use crate::output::suggestion::{KUBECTL_CONFMAN, how_to_find_request};
 
 /// As many objects as kubectl asks for at a time.
 const PAGE_SIZE: u32 = 500;
+
+/// The selectable field in which a `ConfigSet` or a `PublishRequest` names its `ConfigNamespace`.
+pub(crate) const NAMESPACE_FIELD: &str = "spec.namespaceRef.name";
 
 /// Options that every command has.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -94,6 +100,76 @@ pub(crate) struct Options {
     /// Use only the nodes at --url, whatever the kubeconfig says.
     #[arg(long, global = true, env = "CONFMAN_NO_KUBERNETES", value_parser = FalseyValueParser::new(), help_heading = "Nodes")]
     pub(crate) no_kubernetes: bool,
+    #[arg(skip)]
+    pub(crate) opened: OpenedClients,
+}
+
+/// The clients that a command has opened, by the options that select them. The copies of its [`Options`] share them, so
+/// that it connects and logs in once. They work only in the runtime that opened them.
+#[derive(Clone, Default)]
+pub(crate) struct OpenedClients(Arc<Mutex<BTreeMap<String, OpenedClient>>>);
+
+#[derive(Clone)]
+struct OpenedClient {
+    client: Client,
+    config: Config,
+    known: Arc<Known>,
+}
+
+impl OpenedClients {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, OpenedClient>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn get_or_open(&self, options: &Options) -> Result<OpenedClient, Failure> {
+        let user = (&options.impersonate, &options.impersonate_groups);
+        let key = format!("{:?}", (&options.kubeconfig, &options.context, user, &options.url));
+        let mut opened = self.lock();
+        if let Some(found) = opened.get(&key) {
+            return Ok(found.clone());
+        }
+        let new = OpenedClient::open(options)?;
+        opened.insert(key, new.clone());
+        Ok(new)
+    }
+}
+
+impl Debug for OpenedClients {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("OpenedClients")
+    }
+}
+
+impl OpenedClient {
+    fn open(options: &Options) -> Result<Self, Failure> {
+        let loaded = kubeconfig::load(options.kubeconfig.as_deref(), options.context.as_deref());
+        if loaded.is_err() && !options.url.is_empty() {
+            options.check_no_impersonation()?;
+        }
+        let mut config = loaded.map_err(|error| {
+            FailureKind::Usage.with_message(format!(
+                "no Kubernetes cluster is configured: {}.\nSet KUBECONFIG, or name one with --kubeconfig and \
+                 --context. Some commands work without it, given --url and --token or --api-key",
+                with_causes(&*error)
+            ))
+        })?;
+        if let Some(user) = &options.impersonate {
+            config.auth_info.impersonate = Some(user.clone());
+            config.auth_info.impersonate_groups = Some(options.impersonate_groups.clone());
+        }
+        let agent = http::HeaderValue::from_static(concat!("kubectl-confman/", env!("CARGO_PKG_VERSION")));
+        config.headers.push((http::header::USER_AGENT, agent));
+        let client = api_server::build_client(&config).map_err(|error| kube_failure("log in", &error))?;
+
+        // Most commands need the user later, so ask beside their first read. Whoever needs it reports a failure.
+        let known = Arc::new(Known::default());
+        tokio::spawn(look_up_user(Arc::clone(&known), client.clone()));
+        Ok(Self { client, config, known })
+    }
+}
+
+async fn look_up_user(known: Arc<Known>, client: Client) {
+    let _ = known.user(client).await;
 }
 
 impl Options {
@@ -115,6 +191,17 @@ impl Options {
     }
 }
 
+/// Adds the way that needs no Kubernetes role to a refusal to list objects, for a command that has such a way.
+pub(crate) fn with_nodes_only_advice(mut failure: Failure) -> Failure {
+    if failure.is_forbidden() {
+        let advice = "If you have only a Confman role, name the cluster with --confman NAMESPACE/NAME, and use \
+                      absolute paths. Whoever gave you the role finds both names in the clusterRef of the \
+                      ConfigNamespace.";
+        failure.prepend_advice(advice);
+    }
+    failure
+}
+
 /// A namespaced Kubernetes resource type that the plugin can read and watch.
 pub(crate) trait NamespacedObject:
     Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned + Send + 'static
@@ -122,7 +209,7 @@ pub(crate) trait NamespacedObject:
 }
 
 impl NamespacedObject for ConfigNamespace {}
-impl NamespacedObject for confman_crds::ConfigSet {}
+impl NamespacedObject for ConfigSet {}
 impl NamespacedObject for ConfmanCluster {}
 impl NamespacedObject for PublishRequest {}
 impl NamespacedObject for k8s_openapi::api::apps::v1::Deployment {}
@@ -136,6 +223,7 @@ pub(crate) struct Connection {
     pub(crate) config: Config,
     pub(crate) namespace: String,
     pub(crate) options: Options,
+    pub(super) known: Arc<Known>,
 }
 
 impl Connection {
@@ -147,29 +235,12 @@ impl Connection {
         }
     }
 
-    /// Creates a client from the kubeconfig and the global options, without sending any request.
+    /// Returns the command's connection for these options. The first call reads the kubeconfig, but awaits nothing.
     pub(crate) fn open(options: &Options) -> Result<Self, Failure> {
         if options.no_kubernetes {
             return Err(FailureKind::Usage.with_message("this needs Kubernetes, and --no-kubernetes is set"));
         }
-        let loaded = kubeconfig::load(options.kubeconfig.as_deref(), options.context.as_deref());
-        if loaded.is_err() && !options.url.is_empty() {
-            options.check_no_impersonation()?;
-        }
-        let mut config = loaded.map_err(|error| {
-            FailureKind::Usage.with_message(format!(
-                "no Kubernetes cluster is configured: {}.\nSet KUBECONFIG, or name one with --kubeconfig and \
-                 --context. Some commands work without it, given --url and --token or --api-key",
-                with_causes(&*error)
-            ))
-        })?;
-        if let Some(user) = &options.impersonate {
-            config.auth_info.impersonate = Some(user.clone());
-            config.auth_info.impersonate_groups = Some(options.impersonate_groups.clone());
-        }
-        let agent = http::HeaderValue::from_static(concat!("kubectl-confman/", env!("CARGO_PKG_VERSION")));
-        config.headers.push((http::header::USER_AGENT, agent));
-        let client = Client::try_from(config.clone()).map_err(|error| kube_failure("log in", &error))?;
+        let OpenedClient { client, config, known } = options.opened.get_or_open(options)?;
         Ok(Self {
             client,
             namespace: options
@@ -178,7 +249,25 @@ impl Connection {
                 .unwrap_or_else(|| config.default_namespace.clone()),
             config,
             options: options.clone(),
+            known,
         })
+    }
+
+    /// Like [`Self::open`], but reads the kubeconfig again, and remembers nothing.
+    pub(crate) fn reopen(options: &Options) -> Result<Self, Failure> {
+        options.opened.lock().clear();
+        Self::open(options)
+    }
+
+    /// Forgets the objects and the user that were read, before work that must not rest on an earlier state.
+    pub(crate) fn forget_reads(&self) {
+        self.known.forget_reads();
+    }
+
+    /// Like [`Self::forget_reads`], and also has the next call to the nodes connect and log in again.
+    pub(crate) fn forget_nodes(&self) {
+        self.known.forget_reads();
+        self.known.nodes.forget();
     }
 
     pub(crate) fn print(&self, data: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), Failure> {
@@ -187,6 +276,32 @@ impl Connection {
 
     pub(crate) fn api<K: NamespacedObject>(&self) -> Api<K> {
         Api::namespaced(self.client.clone(), &self.namespace)
+    }
+
+    /// Asks the API server whether RBAC allows the caller this.
+    pub(crate) async fn is_allowed(&self, attributes: ResourceAttributes) -> Result<bool, Failure> {
+        let review = SelfSubjectAccessReview {
+            spec: SelfSubjectAccessReviewSpec {
+                resource_attributes: Some(attributes),
+                non_resource_attributes: None,
+            },
+            ..SelfSubjectAccessReview::default()
+        };
+        let api = Api::<SelfSubjectAccessReview>::all(self.client.clone());
+        let response = api.create(&PostParams::default(), &review).await;
+        let response = response.map_err(|error| kube_failure("check your permissions", &error))?;
+        Ok(response.status.is_some_and(|status| status.allowed))
+    }
+
+    pub(crate) async fn may_list<K: NamespacedObject>(&self) -> Result<bool, Failure> {
+        let attributes = ResourceAttributes {
+            verb: Some("list".to_owned()),
+            group: Some(K::group(&()).into_owned()),
+            resource: Some(K::plural(&()).into_owned()),
+            namespace: Some(self.namespace.clone()),
+            ..ResourceAttributes::default()
+        };
+        Box::pin(self.is_allowed(attributes)).await
     }
 
     pub(crate) async fn list<K: NamespacedObject>(&self) -> Result<Vec<K>, Failure> {
@@ -199,6 +314,38 @@ impl Connection {
         let params = ListParams::default().fields(UNARCHIVED_REQUESTS);
         let listed = self.list_pages(params, usize::MAX).await;
         listed.map_err(|error| self.list_failure::<PublishRequest>(&error))
+    }
+
+    /// Lists only the names of the objects.
+    pub(crate) async fn list_names<K: NamespacedObject>(&self) -> Result<Vec<String>, Failure> {
+        let listed = self.api::<K>().list_metadata(&ListParams::default()).await;
+        let listed = listed.map_err(|error| self.list_failure::<K>(&error))?;
+        Ok(listed.items.iter().map(kube::ResourceExt::name_any).collect())
+    }
+
+    /// Lists the objects whose selectable `field` has `value`. It lists all of them if the installed CRD cannot select
+    /// by that field, so the caller must filter too. It stops after the page that makes `wanted` objects.
+    pub(crate) async fn list_where<K: NamespacedObject>(
+        &self,
+        field: &str,
+        value: &str,
+        wanted: usize,
+    ) -> Result<Vec<K>, Failure> {
+        let params = ListParams::default().fields(&format!("{field}={value}"));
+        let mut listed = Box::pin(self.list_pages(params, wanted)).await;
+        if matches!(&listed, Err(kube::Error::Api(status)) if status.code == 400) {
+            listed = Box::pin(self.list_pages(ListParams::default(), wanted)).await;
+        }
+        listed.map_err(|error| self.list_failure::<K>(&error))
+    }
+
+    /// Lists the `ConfigSet`s of the `ConfigNamespace` called `name`, as this command recently read them.
+    pub(crate) async fn recall_config_sets(&self, name: &str) -> Result<Vec<ConfigSet>, Failure> {
+        let key = format!("{}/{name}", self.namespace);
+        let list = Box::pin(self.list_where::<ConfigSet>(NAMESPACE_FIELD, name, usize::MAX));
+        let mut sets = self.known.config_sets.get(&key, list).await?;
+        sets.retain(|set| set.spec.namespace_ref.name == name);
+        Ok(sets)
     }
 
     /// Lists one page of requests, for when examples are enough.
@@ -224,8 +371,8 @@ impl Connection {
         let what = format!("list {} in namespace {}", K::plural(&()), self.namespace);
         let mut failure = kube_failure(&what, error);
         if failure.is_forbidden() && self.options.namespace.is_none() && self.namespace == "default" {
-            let advice = "\nName your team's Kubernetes namespace with -n. If it is default:\n";
-            failure.message = failure.message.replacen('\n', advice, 1);
+            let advice = "Name your team's Kubernetes namespace with -n. If it is default:";
+            failure.prepend_advice(advice);
         }
         failure
     }
@@ -247,6 +394,17 @@ impl Connection {
         let found = all.list_metadata(&ListParams::default()).await;
         let objects = found.map_or_default(|list| list.items);
         objects.iter().filter_map(kube::ResourceExt::namespace).collect()
+    }
+
+    /// Like [`Self::get_request`], but returns the request as this command recently read it.
+    pub(crate) async fn recall_request(&self, name: &str) -> Result<PublishRequest, Failure> {
+        // `get_request` explains whatever goes wrong.
+        if !name.contains('/')
+            && let Ok(Some(object)) = self.recall::<PublishRequest>(name).await
+        {
+            return Ok(object);
+        }
+        Box::pin(self.get_request(name)).await
     }
 
     pub(crate) async fn get_request(&self, name: &str) -> Result<PublishRequest, Failure> {
@@ -288,23 +446,58 @@ impl Connection {
         Ok(())
     }
 
+    /// Returns the `ConfigNamespace` as this command recently read it. [`Self::get`] reads its current state.
     pub(crate) async fn get_config_namespace(&self, name: &str) -> Result<ConfigNamespace, Failure> {
-        self.get(name).await
+        let found = self.recall(name).await?;
+        found.ok_or_else(|| self.missing::<ConfigNamespace>(name))
+    }
+
+    /// Like [`Self::find`], but returns the object as this command recently read it.
+    pub(crate) async fn recall<K: NamespacedObject>(&self, name: &str) -> Result<Option<K>, Failure> {
+        let json = self.recall_json::<K>(name).await?;
+        let object = json.as_deref().map(serde_json::from_str::<K>).transpose();
+        object.map_err(|error| read_failure::<K>(name, &kube::Error::SerdeError(error)))
+    }
+
+    /// Like [`Self::recall`], as the JSON that the API server sent, which includes the fields that `K` lacks.
+    pub(crate) async fn recall_json<K: NamespacedObject>(&self, name: &str) -> Result<Option<String>, Failure> {
+        let collection = Request::new(K::url_path(&(), Some(self.namespace.as_str())));
+        let request = collection.get(name, &GetParams::default());
+        let request = request.map_err(|error| read_failure::<K>(name, &kube::Error::BuildRequest(error)))?;
+        let url = request.uri().to_string();
+        let read = Box::pin(async {
+            match self.client.request_text(request).await {
+                Ok(json) => Ok(json),
+                Err(kube::Error::Api(status)) if status.is_not_found() => Err(None),
+                Err(error) => Err(Some(Arc::new(error))),
+            }
+        });
+        match self.known.objects.get(&url, read).await {
+            Ok(json) => Ok(Some(json)),
+            Err(None) => Ok(None),
+            Err(Some(error)) => Err(read_failure::<K>(name, &error)),
+        }
     }
 
     pub(crate) async fn find<K: NamespacedObject>(&self, name: &str) -> Result<Option<K>, Failure> {
         let found = self.api::<K>().get_opt(name).await;
-        found.map_err(|error| kube_failure(&format!("read {} {name}", K::kind(&())), &error))
+        found.map_err(|error| read_failure::<K>(name, &error))
     }
 
     pub(crate) async fn get<K: NamespacedObject>(&self, name: &str) -> Result<K, Failure> {
-        let kind = K::kind(&());
-        self.find(name).await?.ok_or_else(|| {
-            FailureKind::NotFound.with_message(format!(
-                "there is no {kind} {name} in namespace {}.\n`{KUBECTL_CONFMAN} status` lists them; -n chooses another \
-                 namespace",
-                self.namespace
-            ))
-        })
+        self.find(name).await?.ok_or_else(|| self.missing::<K>(name))
     }
+
+    pub(crate) fn missing<K: NamespacedObject>(&self, name: &str) -> Failure {
+        let kind = K::kind(&());
+        FailureKind::NotFound.with_message(format!(
+            "there is no {kind} {name} in namespace {}.\n`{KUBECTL_CONFMAN} status` lists them; -n chooses another \
+             namespace",
+            self.namespace
+        ))
+    }
+}
+
+fn read_failure<K: NamespacedObject>(name: &str, error: &kube::Error) -> Failure {
+    kube_failure(&format!("read {} {name}", K::kind(&())), error)
 }

@@ -1,12 +1,15 @@
 //! Resolves key and namespace arguments: `payments/rate-limit` by `ConfigNamespace` name, or
 //! `/teams/payments/rate-limit` by absolute path.
 
+use std::collections::BTreeSet;
+
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::setting_name::{FOLDER_SEPARATOR, to_shown};
 use confman_crds::{ClusterRef, ConfigNamespace};
+use futures::future::try_join_all;
 use kube::ResourceExt as _;
 
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, with_nodes_only_advice};
 use crate::failure::{Failure, FailureKind};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,10 +24,11 @@ pub(crate) struct ConfigLocation {
 impl ConfigLocation {
     /// Resolves `text` against the `ConfigNamespace` objects in the selected Kubernetes namespace.
     pub(crate) async fn find(connection: &Connection, text: &str) -> Result<Self, Failure> {
-        let namespaces = connection.list().await?;
+        let namespaces = Box::pin(read_candidates(connection, text)).await?;
         let mut found = Self::resolve(&namespaces, text);
         if let Err(failure) = &mut found
             && namespaces.is_empty()
+            && !text.starts_with('/')
         {
             failure.message.push('\n');
             failure.message += &connection.other_namespaces_hint().await;
@@ -34,8 +38,11 @@ impl ConfigLocation {
 
     /// Like `find`, but defaults to the `ConfigNamespace` that is an ancestor of all the others, or else to `/`.
     pub(crate) async fn find_or_default(connection: &Connection, text: Option<&str>) -> Result<Self, Failure> {
-        let namespaces = connection.list::<ConfigNamespace>().await?;
-        Self::resolve(&namespaces, text.unwrap_or_else(|| topmost_path(&namespaces)))
+        if let Some(text) = text {
+            return Box::pin(Self::find(connection, text)).await;
+        }
+        let namespaces = connection.list().await.map_err(with_nodes_only_advice)?;
+        Self::resolve(&namespaces, topmost_path(&namespaces))
     }
 
     pub(crate) fn resolve(namespaces: &[ConfigNamespace], text: &str) -> Result<Self, Failure> {
@@ -121,6 +128,33 @@ impl ConfigLocation {
     }
 }
 
+/// Reads the objects that `text` is resolved against. For a path, those are the ones along it. For a name it is the one
+/// object, or all of them if it is missing, so that the error can name them.
+pub(crate) async fn read_candidates(connection: &Connection, text: &str) -> Result<Vec<ConfigNamespace>, Failure> {
+    if text.starts_with('/') {
+        let paths = paths_along(text);
+        let lists = paths
+            .iter()
+            .map(|path| Box::pin(connection.list_where::<ConfigNamespace>("spec.path", path.as_str(), usize::MAX)));
+        let lists = try_join_all(lists).await.map_err(with_nodes_only_advice)?;
+        return Ok(lists.into_iter().flatten().collect());
+    }
+    let name = text.split_once('/').map_or(text, |(name, _)| name);
+    if !name.is_empty()
+        && let Ok(Some(object)) = Box::pin(connection.recall::<ConfigNamespace>(name)).await
+    {
+        return Ok(vec![object]);
+    }
+    connection.list().await.map_err(with_nodes_only_advice)
+}
+
+/// Returns the namespaces that the absolute path `text` can name or lie in.
+fn paths_along(text: &str) -> BTreeSet<NamespacePath> {
+    let ends = text.match_indices('/').map(|(slash, _)| slash.max(1));
+    let prefixes = ends.chain([text.len()]).map(|end| &text[..end]);
+    prefixes.filter_map(|path| NamespacePath::parse(path).ok()).collect()
+}
+
 /// Returns each way to split an absolute path into a namespace and a key, with the longest namespace first.
 pub(crate) fn split_key_path(text: &str) -> Vec<(NamespacePath, ConfigKey)> {
     let mut splits = Vec::new();
@@ -173,6 +207,14 @@ mod tests {
         assert_eq!(top(&["/teams", "/teamster"]), "/");
         assert_eq!(top(&["/", "/teams"]), "/");
         assert_eq!(top(&[]), "/");
+    }
+
+    #[test]
+    fn path_needs_only_the_namespaces_along_it() {
+        let along = |text: &str| -> Vec<String> { paths_along(text).iter().map(ToString::to_string).collect() };
+        assert_eq!(along("/"), ["/"]);
+        assert_eq!(along("/teams/shop"), ["/", "/teams", "/teams/shop"]);
+        assert_eq!(along("/teams/a,b=c"), ["/", "/teams"]);
     }
 
     fn resolved(text: &str) -> Result<(String, Option<String>), Failure> {

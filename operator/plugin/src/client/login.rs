@@ -20,6 +20,7 @@ use serde_json::json;
 
 use self::cache::Cache;
 use crate::client::connection::Connection;
+use crate::client::memo::Memo;
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::suggestion::KUBECTL_CONFMAN;
@@ -32,11 +33,13 @@ pub(crate) struct KubernetesLoginProvider {
     cluster: ClusterRef,
     username: String,
     cache: Cache,
+    /// The latest renewal. Parallel requests learn one by one that their login is rejected, and share its replacement.
+    renewed: Memo<Login>,
 }
 
 /// Returns a session for the user that the API server currently authenticates, reusing a cached login if possible.
 pub(crate) async fn open_session(connection: &Connection, cluster: &ConfmanCluster) -> Result<Session, Failure> {
-    // Look up the user every time: one kubeconfig entry can map to different users, as with `AWS_PROFILE`.
+    // Each command looks up the user: one kubeconfig entry can map to different users, as with `AWS_PROFILE`.
     let user = KubernetesUser::current(connection).await?;
     let provider = KubernetesLoginProvider::new(connection, cluster, &user);
     let login = match provider.cache.load() {
@@ -69,6 +72,7 @@ impl KubernetesLoginProvider {
             },
             username: user.name.clone(),
             cache: Cache::new(Digest::of_canonical(&key)),
+            renewed: Memo::default(),
         }
     }
 
@@ -130,7 +134,8 @@ impl KubernetesLoginProvider {
 impl LoginProvider for KubernetesLoginProvider {
     fn login(&self) -> BoxFuture<'_, Result<Login, ClientError>> {
         Box::pin(async {
-            self.issue().await.map_err(|Failure { kind, message }| match kind {
+            let renewed = self.renewed.get("login", Box::pin(self.issue())).await;
+            renewed.map_err(|Failure { kind, message }| match kind {
                 FailureKind::Runtime => ClientError::Unreachable(message),
                 FailureKind::BrokenPipe
                 | FailureKind::Usage
@@ -164,8 +169,8 @@ pub(crate) fn login_failure(error: &kube::Error) -> Failure {
              confman",
         ),
         403 if message.contains(r#"resource "confmanlogins"#) => FailureKind::Rejected.with_message(format!(
-            "{message}.\nAsk for the role confman-view in your Kubernetes namespace. If it was granted just now, try \
-             again in a minute"
+            "{message}.\nAsk for the role confman-reach-nodes in the Kubernetes namespace of the cluster. If a role \
+             was granted just now, try again in a minute"
         )),
         code if code >= 500 || message.contains("ValidatingAdmissionPolicy") => admission_failure(message),
         _ => kube_failure(what, error),

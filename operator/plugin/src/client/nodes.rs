@@ -1,38 +1,38 @@
 //! Connects and authenticates to a cluster's nodes, which serve values, history and the audit log. Without `--url`,
 //! they are reached through a port-forward to one of their pods, like `kubectl port-forward`.
+//!
+//! A command remembers its route and its login for each cluster. So connecting again soon costs nothing, also from many
+//! futures at once.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use confman_api::api_keys::ApiKeyView;
 use confman_api::causes::with_causes;
-use confman_api::client::{Client, ClientError, ClientOptions, Credential};
+use confman_api::client::{BuildError, Client, ClientError, ClientOptions, Credential};
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::Rejection;
 use confman_api::limits;
 use confman_api::listing::{Page, Paging};
+use confman_api::namespaces::NamespaceView;
 use confman_api::principal::Principal;
 use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_api::whoami::WhoamiView;
 use confman_crds::{ClusterRef, ConfmanCluster};
-use k8s_openapi::api::core::v1::Pod;
-use kube::{Api, ResourceExt as _};
-use tokio::io::copy_bidirectional;
-use tokio::net::TcpListener;
-use tokio::task::AbortHandle;
-use tokio_rustls::rustls::pki_types::ServerName;
+use kube::ResourceExt as _;
 
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
+use crate::client::port_forward::PortForward;
 use crate::client::proxy::{self, Proxies};
-use crate::client::{credential, login, port_forward, version};
-use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::client::{credential, login, version};
+use crate::failure::{Failure, FailureKind};
+use crate::optional::answer_or_warn;
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, scoped_context};
 use crate::text::{sanitize, violation_line};
 
-const NODE_HTTP_PORT: u16 = 8080;
 /// Timeout of one HTTP request. Longer than the 10 s that a node itself waits for a commit.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -48,19 +48,19 @@ pub(crate) struct NodeConnection {
     credential: Credential,
     /// The reason why the Kubernetes login is not in use. `None` if it is, or if a credential was given.
     login_failure: Option<Failure>,
-    /// The task that accepts connections for the port-forward.
-    port_forward: Option<AbortHandle>,
+    /// Keeps the port open that `client` uses.
+    _port_forward: Option<Arc<PortForward>>,
 }
 
 impl NodeConnection {
     /// Connects to the referenced cluster, or to the only one.
     pub(crate) async fn connect(connection: &Connection, cluster: Option<&ClusterRef>) -> Result<Self, Failure> {
-        let cluster = connection.select_cluster(cluster).await?;
+        let cluster = connection.recall_cluster(cluster).await?;
         Self::for_cluster(connection, &cluster, None).await
     }
 
     pub(crate) async fn for_location(connection: &Connection, location: &ConfigLocation) -> Result<Self, Failure> {
-        let cluster = connection.select_cluster(location.cluster()).await?;
+        let cluster = connection.recall_cluster(location.cluster()).await?;
         Self::for_cluster(connection, &cluster, Some(location)).await
     }
 
@@ -71,10 +71,11 @@ impl NodeConnection {
         location: Option<&ConfigLocation>,
     ) -> Result<Self, Failure> {
         version::check_object(cluster)?;
-        let (client, port_forward) = Box::pin(open_client(connection, cluster)).await?;
+        let open = Box::pin(open_client(connection, cluster));
+        let (client, port_forward) = connection.known.nodes.routes.get(&cluster_key(cluster), open).await?;
         let nodes = Self {
             client,
-            port_forward,
+            _port_forward: port_forward,
             cluster: cluster.name_any(),
             cluster_id: cluster.status.as_ref().and_then(|status| status.cluster_id.clone()),
             object_uid: cluster.uid(),
@@ -98,7 +99,7 @@ impl NodeConnection {
         }
         let nodes = Self {
             client: build_client(options, options.url.clone())?,
-            port_forward: None,
+            _port_forward: None,
             cluster: options.url.join(", "),
             cluster_id: None,
             object_uid: None,
@@ -106,13 +107,6 @@ impl NodeConnection {
             login_failure: None,
         };
         Ok(nodes.with_credential(credential::from_options(options).unwrap_or(Credential::Anonymous), None))
-    }
-
-    /// Frees the local port, for a command that connects many times.
-    pub(crate) fn close_port_forward(&self) {
-        if let Some(task) = &self.port_forward {
-            task.abort();
-        }
     }
 
     fn with_credential(&self, credential: Credential, login_failure: Option<Failure>) -> Self {
@@ -133,43 +127,63 @@ impl NodeConnection {
         cluster: &ConfmanCluster,
         location: Option<&ConfigLocation>,
     ) -> Result<Self, Failure> {
-        let fallback = credential::find_fallback(connection, cluster).await;
+        let (known, key) = (&connection.known.nodes, cluster_key(cluster));
+        let find_fallback = Box::pin(async { Ok(credential::find_fallback(connection, cluster).await) });
+        let fallback = known.fallbacks.get(&key, find_fallback).await?;
+        // A missing role is asked about again, because the command may be waiting for it.
         if let Some(token @ Credential::Token(_)) = &fallback {
             let nodes = self.with_credential(token.clone(), None);
             let is_authorized =
-                |caller: WhoamiView| location.map_or(!caller.roles.is_empty(), |location| has_role(&caller, location));
-            if nodes.whoami().await.is_ok_and(is_authorized) {
+                |caller: &WhoamiView| location.map_or(!caller.roles.is_empty(), |location| has_role(caller, location));
+            let caller = known
+                .token_callers
+                .get_if(&key, is_authorized, Box::pin(nodes.whoami()))
+                .await;
+            if caller.as_ref().is_ok_and(is_authorized) {
                 return Ok(nodes);
             }
         }
 
-        let logged_in = async {
-            let session = login::open_session(connection, cluster).await?;
-            let nodes = self.with_credential(Credential::Kubernetes(session), None);
-            nodes.whoami().await.map(|caller| (nodes, caller))
+        let session = known
+            .sessions
+            .get(&key, Box::pin(login::open_session(connection, cluster)))
+            .await;
+        let logged_in = session.map(|session| self.with_credential(Credential::Kubernetes(session), None));
+        let Some(fallback) = fallback else {
+            // Try anonymous access anyway: it may have been enabled over HTTP rather than in the spec.
+            return Ok(logged_in.unwrap_or_else(|failure| self.with_credential(Credential::Anonymous, Some(failure))));
         };
-        let failure = match logged_in.await {
-            Ok((nodes, caller)) => {
-                let Some(location) = location.filter(|location| !has_role(&caller, location)) else {
-                    return Ok(nodes);
-                };
-                let why = FailureKind::Rejected
-                    .with_message(format!("{} has no role in {}", caller.principal, location.namespace));
-                return Ok(fallback.map_or(nodes, |fallback| self.with_credential(fallback, Some(why))));
+
+        let is_authorized = |caller: &WhoamiView| location.is_none_or(|location| has_role(caller, location));
+        let failure = match logged_in {
+            Ok(nodes) => {
+                let caller = known
+                    .login_callers
+                    .get_if(&key, is_authorized, Box::pin(nodes.whoami()))
+                    .await;
+                match (caller, location) {
+                    (Ok(caller), Some(location)) if !is_authorized(&caller) => {
+                        let why = format!("{} has no role in {}", caller.principal, location.namespace);
+                        return Ok(self.with_credential(fallback, Some(FailureKind::Rejected.with_message(why))));
+                    }
+                    (Ok(_), _) => return Ok(nodes),
+                    (Err(failure), _) => failure,
+                }
             }
             Err(failure) => failure,
         };
 
-        if fallback.is_some() {
+        let warn = async {
             let context = scoped_context().map(|name| format!(" in context {name}"));
             print_notice(&sanitize(&format!(
                 "warning: continuing without your Kubernetes login{}: {}",
                 context.unwrap_or_default(),
                 failure.message
             )));
-        }
-        // Without a fallback, try anonymous access anyway: it may have been enabled over HTTP rather than in the spec.
-        Ok(self.with_credential(fallback.unwrap_or(Credential::Anonymous), Some(failure)))
+            Ok(())
+        };
+        known.warnings.get(&key, warn).await?;
+        Ok(self.with_credential(fallback, Some(failure)))
     }
 
     /// Returns whether the nodes know the caller as the person who would review. With Kubernetes that is its user, and
@@ -185,13 +199,24 @@ impl NodeConnection {
 
     /// Returns the owner while review is off. For advice only, since a failure also gives `None`.
     pub(crate) async fn cluster_owner(&self) -> Option<Principal> {
-        self.client.whoami().await.ok()?.cluster_owner
+        answer_or_warn("the cluster's owner", self.client.whoami().await)?.cluster_owner
     }
 
     /// Lists the issued API keys that the caller administers, including expired and revoked ones.
     pub(crate) async fn list_api_keys(&self) -> Result<Vec<ApiKeyView>, Failure> {
         let keys = collect_pages(async |paging| self.client.list_api_keys(&paging).await).await;
         keys.map_err(|error| self.to_failure("list the API keys, which needs the role admin", &error))
+    }
+
+    /// Lists `top` and the namespaces below it. A node that cannot select them lists all, so the caller must filter too.
+    pub(crate) async fn list_namespaces_within(&self, top: &NamespacePath) -> Result<Vec<NamespaceView>, ClientError> {
+        let within = collect_pages(async |paging| self.client.list_namespaces_within(top, &paging).await);
+        match Box::pin(within).await {
+            Err(error) if error.problem().is_some_and(|problem| problem.status == 400) => {
+                Box::pin(collect_pages(async |paging| self.client.list_namespaces(&paging).await)).await
+            }
+            listed => listed,
+        }
     }
 
     /// Whether `namespace` has or has had `key`. A `PublishRequest` may delete only such a key.
@@ -227,7 +252,7 @@ impl NodeConnection {
                 };
                 kind.with_message(format!("cannot {action}: {}", self.unauthorized_advice(&detail)))
             }
-            // The nodes put their own advice after a semicolon.
+            // A problem has no field for advice, so the nodes put theirs after a semicolon.
             Some(404) if detail.contains("; ") => {
                 FailureKind::NotFound.with_message(format!("cannot {action}: {detail}"))
             }
@@ -292,19 +317,30 @@ fn has_role(caller: &WhoamiView, location: &ConfigLocation) -> bool {
         || namespaces.any(|namespace| *namespace == location.namespace || namespace.as_str() == location.stored_path())
 }
 
-/// Builds an anonymous client for `--url`, or else for a new port-forward.
+/// Builds an anonymous client for `--url`, or else for the port-forward to the cluster.
 async fn open_client(
     connection: &Connection,
     cluster: &ConfmanCluster,
-) -> Result<(Client, Option<AbortHandle>), Failure> {
+) -> Result<(Client, Option<Arc<PortForward>>), Failure> {
     let options = &connection.options;
-    let (endpoints, task) = if options.url.is_empty() {
-        let (address, task) = start_port_forward(connection, cluster).await?;
-        (vec![format!("http://{address}")], Some(task))
-    } else {
-        (options.url.clone(), None)
-    };
-    Ok((build_client(options, endpoints)?, task))
+    if !options.url.is_empty() {
+        return Ok((build_client(options, options.url.clone())?, None));
+    }
+    let forward = Box::pin(PortForward::start(connection.client.clone(), cluster)).await?;
+    let client = Client::with_http2(&ClientOptions {
+        endpoints: vec![format!("http://{}", forward.address)],
+        credential: Credential::Anonymous,
+        ca_pem: None,
+        timeout: REQUEST_TIMEOUT,
+    });
+    let client = client.map_err(|error| build_failure(&error))?;
+    Ok((client.with_live_values(), Some(Arc::new(forward))))
+}
+
+/// Tells `cluster` from all others, and from itself before a new spec or ID, which can change its logins.
+fn cluster_key(cluster: &ConfmanCluster) -> String {
+    let id = cluster.status.as_ref().and_then(|status| status.cluster_id.as_deref());
+    format!("{:?}", (cluster.uid(), cluster.metadata.generation, id))
 }
 
 fn build_client(options: &Options, endpoints: Vec<String>) -> Result<Client, Failure> {
@@ -326,7 +362,11 @@ fn build_client(options: &Options, endpoints: Vec<String>) -> Result<Client, Fai
     });
     client
         .map(Client::with_live_values)
-        .map_err(|error| FailureKind::Usage.with_message(format!("cannot query the nodes: {}", with_causes(&error))))
+        .map_err(|error| build_failure(&error))
+}
+
+fn build_failure(error: &BuildError) -> Failure {
+    FailureKind::Usage.with_message(format!("cannot query the nodes: {}", with_causes(error)))
 }
 
 /// Parses a value from the JSON text and type in a node's response.
@@ -342,17 +382,22 @@ pub(crate) fn parse_value(json: &str, value_type: ValueType) -> Result<ConfigVal
     value.map_err(|error| FailureKind::Runtime.with_message(format!("the value cannot be read: {error}")))
 }
 
+/// Reads a whole list, in pages of the largest size.
 pub(crate) async fn collect_pages<T>(
     mut fetch_page: impl AsyncFnMut(Paging) -> Result<Page<T>, ClientError>,
 ) -> Result<Vec<T>, ClientError> {
     let (mut items, mut restarts) = (Vec::new(), 5);
-    let mut next = Some(Paging::default());
+    let first = Paging {
+        limit: Some(limits::PAGE_SIZE.value),
+        cursor: None,
+    };
+    let mut next = Some(first.clone());
     while let Some(paging) = next {
         let found = match fetch_page(paging).await {
             // The view changed between two pages; start over.
             Err(error) if restarts > 0 && error.problem().is_some_and(|problem| problem.status == 409) => {
                 restarts -= 1;
-                (items, next) = (Vec::new(), Some(Paging::default()));
+                (items, next) = (Vec::new(), Some(first.clone()));
                 continue;
             }
             other => other?,
@@ -361,93 +406,4 @@ pub(crate) async fn collect_pages<T>(
         items.extend(found.items);
     }
     Ok(items)
-}
-
-/// Forwards a loopback port to a node until the task is aborted. The local side is plain HTTP even if the node uses TLS.
-async fn start_port_forward(
-    connection: &Connection,
-    cluster: &ConfmanCluster,
-) -> Result<(SocketAddr, AbortHandle), Failure> {
-    let pods = Api::<Pod>::namespaced(connection.client.clone(), &cluster.namespace().unwrap_or_default());
-    let found = find_ready_pod(&pods, cluster).await?;
-    let (pod, has_tls) = (found.name_any(), uses_tls(&found));
-
-    let what = format!("forward a port to pod {pod}");
-    // Open the first connection now, so that an RBAC error is reported immediately.
-    let first = pods.portforward(&pod, &[NODE_HTTP_PORT]).await;
-    let mut opened = Some(first.map_err(|error| kube_failure(&what, &error))?);
-
-    let listen_error =
-        |error| FailureKind::Runtime.with_message(format!("cannot open a port on the loopback: {error}"));
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
-        .await
-        .map_err(listen_error)?;
-    let address = listener.local_addr().map_err(listen_error)?;
-
-    let tls_error = |error| FailureKind::Runtime.with_message(format!("cannot set up TLS: {error}"));
-    let tls = has_tls.then(port_forward::tls_connector);
-    let tls = tls.transpose().map_err(tls_error)?;
-
-    let task = tokio::spawn(async move {
-        while let Ok((mut local, _)) = listener.accept().await {
-            let forwarder = match opened.take() {
-                Some(forwarder) => Ok(forwarder),
-                None => pods.portforward(&pod, &[NODE_HTTP_PORT]).await,
-            };
-            // On failure the local connection is closed, and the HTTP client reports the error.
-            let remote = forwarder.ok().and_then(|mut it| it.take_stream(NODE_HTTP_PORT));
-            let Some(mut remote) = remote else {
-                continue;
-            };
-
-            let tls = tls.clone();
-            tokio::spawn(async move {
-                let Some(tls) = tls else {
-                    return copy_bidirectional(&mut local, &mut remote).await;
-                };
-                let node = ServerName::from(IpAddr::from(Ipv4Addr::LOCALHOST));
-                copy_bidirectional(&mut local, &mut tls.connect(node, remote).await?).await
-            });
-        }
-    });
-
-    Ok((address, task.abort_handle()))
-}
-
-/// Returns a ready pod, preferring the leader, which has the latest state. Pods are read by name because RBAC may allow
-/// only those names.
-async fn find_ready_pod(pods: &Api<Pod>, cluster: &ConfmanCluster) -> Result<Pod, Failure> {
-    let name = cluster.name_any();
-    let leader = cluster.status.as_ref().and_then(|status| status.leader.clone());
-    let mut candidates: Vec<_> = (0..cluster.spec.replicas)
-        .map(|ordinal| format!("{name}-{ordinal}"))
-        .collect();
-    candidates.sort_by_key(|pod| Some(pod) != leader.as_ref());
-    for candidate in candidates {
-        let found = pods.get_opt(&candidate).await;
-        let found = found.map_err(|error| kube_failure(&format!("find the pods of {name}"), &error))?;
-        if let Some(pod) = found.filter(|pod| is_node_of(pod, &name) && is_ready(pod)) {
-            return Ok(pod);
-        }
-    }
-    Err(FailureKind::Runtime.with_message(format!(
-        "no node of {name} is ready: `{KUBECTL_CONFMAN} status` shows the cluster's health"
-    )))
-}
-
-/// Whether the pod serves TLS on [`NODE_HTTP_PORT`]. The cluster's spec does not tell while a change rolls out.
-fn uses_tls(pod: &Pod) -> bool {
-    let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
-    let mut variables = containers.flat_map(|container| container.env.iter().flatten());
-    variables.any(|variable| variable.name == "CONFMAN_HTTP_TLS_DIR")
-}
-
-fn is_node_of(pod: &Pod, cluster: &str) -> bool {
-    let label = |name: &str| pod.labels().get(name).map(String::as_str);
-    label("app.kubernetes.io/name") == Some("confman") && label("app.kubernetes.io/instance") == Some(cluster)
-}
-
-fn is_ready(pod: &Pod) -> bool {
-    let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
-    conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
 }

@@ -2,9 +2,6 @@
 
 use confman_api::internal::aws_session_user;
 use confman_api::principal::Principal;
-use k8s_openapi::api::authentication::v1::SelfSubjectReview;
-use kube::Api;
-use kube::api::PostParams;
 
 use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind, kube_failure};
@@ -16,12 +13,10 @@ pub(crate) struct KubernetesUser {
 }
 
 impl KubernetesUser {
-    /// Looks up the caller with a `SelfSubjectReview`. Only the API server knows who a credential belongs to.
+    /// Returns the caller, as recently looked up.
     pub(crate) async fn current(connection: &Connection) -> Result<Self, Failure> {
-        let api = Api::<SelfSubjectReview>::all(connection.client.clone());
-        let response = api.create(&PostParams::default(), &SelfSubjectReview::default()).await;
-        let review = response.map_err(|error| kube_failure("look up your Kubernetes user", &error))?;
-        let user = review.status.and_then(|status| status.user_info).unwrap_or_default();
+        let user = connection.known.user(connection.client.clone()).await;
+        let user = user.map_err(|error| kube_failure("look up your Kubernetes user", &error))?;
         let name = user.username.filter(|name| !name.is_empty());
         Ok(Self {
             name: name

@@ -16,10 +16,11 @@ use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::delegation::is_within;
+use crate::optional::or_warn;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::{can_prompt, confirm, print_notice, warnings};
 use crate::request::difference::RequestDiff;
-use crate::request::named;
+use crate::request::{named, on_nodes, served};
 use crate::standby::{self, Standby};
 use crate::text::{comma_separated, sanitize, shown_keys};
 use crate::{backend, candidates};
@@ -92,9 +93,13 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
     };
     // A failed read must not stand in the way of an activation.
     if !args.end
-        && let Ok(Some(request)) = nodes.client.get_publish_request(id).await
+        && let Some(request) = Box::pin(on_nodes::read_request("the diff", &nodes, id.as_str())).await
     {
         print_effect(options, &request);
+    }
+
+    if !options.output.is_machine_readable() {
+        Box::pin(served::print(nodes.client.plan_activation(id, &body))).await;
     }
 
     let verb = if args.end { "end" } else { "activate" };
@@ -123,9 +128,8 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         format!("{name} has ended in {namespace}; {again}.\n")
     } else {
         // An earlier activation can outlast this one. A failed read must not hide the success.
-        let current = Box::pin(standby::list(&nodes, Some(namespace.clone())))
-            .await
-            .unwrap_or_default();
+        let current = Box::pin(standby::list(&nodes, Some(namespace.clone()))).await;
+        let current = or_warn("the end of an earlier activation", current).unwrap_or_default();
         let listed = current.iter().find(|standby| standby.id == *id);
         let own_end = activation.temporary.as_ref().and_then(|temporary| temporary.expires_at);
         let end = own_end.max(listed.and_then(|standby| standby.active_until));
@@ -157,7 +161,8 @@ async fn add_object_names(nodes: &NodeConnection, all: &mut [Standby]) {
 async fn declared_paths(options: &Options) -> Option<Vec<NamespacePath>> {
     options.namespace.as_ref()?;
     let connection = Connection::open(options).ok()?;
-    let objects = connection.list::<ConfigNamespace>().await.ok()?;
+    let objects = connection.list::<ConfigNamespace>().await;
+    let objects = or_warn("the config namespaces of -n", objects)?;
     let paths = objects
         .iter()
         .filter_map(|object| NamespacePath::parse(&object.spec.path).ok());

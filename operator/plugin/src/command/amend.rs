@@ -13,6 +13,7 @@ use confman_api::internal::Operation;
 use confman_api::merge::has_conflict_markers;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::value::{ConfigValue, ValueType};
+use confman_crds::PublishRequest;
 use confman_formats::export::to_json;
 
 use super::edit::{is_blank, number_warnings, parse_changes};
@@ -25,8 +26,8 @@ use crate::change::merge;
 use crate::change::publishing::PublishingFlags;
 use crate::change::value::infer_value;
 use crate::change::view::EffectiveView;
-use crate::client::connection::Options;
-use crate::client::nodes::parse_value;
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::{NodeConnection, parse_value};
 use crate::failure::{Failure, FailureKind};
 use crate::output::{print_notice, warnings};
 use crate::request::outcome::WaitArgs;
@@ -124,6 +125,16 @@ type Changes = BTreeMap<ConfigKey, Change>;
 pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> {
     let (nodes, id) = connect_to_request(options, &args.name).await?;
     let request = http_api::get_request(&nodes, id.as_str()).await?;
+    Box::pin(revise(options, args, &nodes, &request)).await
+}
+
+/// Like [`run`], for a `request` that was just read from `nodes`.
+pub(super) async fn revise(
+    options: &Options,
+    args: &Amend,
+    nodes: &NodeConnection,
+    request: &PublishRequestView,
+) -> Result<(), Failure> {
     if request.operation == Operation::Govern {
         return Err(FailureKind::Usage.with_message("a governance change has no revisions; change the settings again"));
     }
@@ -138,8 +149,8 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
     };
     backend.check_wait(args.wait)?;
 
-    let live = backend.read(request.namespace.as_str()).await?;
-    let mut changes = requested_changes(&request, &live, args)?;
+    let live = Box::pin(read_live(&backend, &args.name, request)).await?;
+    let mut changes = requested_changes(request, &live, args)?;
     let has_editor = !args.no_edit && args.set.is_empty() && args.set_file.is_empty() && args.drop.is_empty();
     // This replaces the values in `changes` with the merged ones. Conflicting text gets conflict markers, which only
     // the editor can resolve.
@@ -168,15 +179,15 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
             changes: Some(to_bodies(&live, changes).await?),
             reason: args.reason.clone().or_else(|| request.reason.clone()),
             // A published request has no revisions, so an undone one begins anew.
-            amends: request.undone.is_none().then(|| id.clone()),
+            amends: request.undone.is_none().then(|| request.id.clone()),
             ..ChangeSetBody::new(live.path.clone()).with_options(args.publishing.or(request.options()))
         };
 
         let failed = |error| nodes.to_failure(&format!("amend {}", args.name), &error);
         let Some(connection) = backend.kubernetes() else {
-            credentials.refuse_unless_secret(&nodes, &body).await?;
+            credentials.refuse_unless_secret(nodes, &body).await?;
             let opened = nodes.client.open_change_set(&body).await.map_err(failed)?;
-            return http_api::report_submission(options, &nodes, opened, args.wait).await;
+            return http_api::report_submission(options, nodes, opened, args.wait).await;
         };
         credentials.refuse()?;
         // The dry run tells `build_object` which keys are secrets, whose values must not be stored in an object.
@@ -188,6 +199,25 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
 
     let result = submitted.await;
     editor.finish(result)
+}
+
+/// Reads the namespace of `request`. If `name` is its object, that names the `ConfigNamespace`, and saves a search.
+async fn read_live(backend: &Backend, name: &str, request: &PublishRequestView) -> Result<EffectiveView, Failure> {
+    let path = request.namespace.as_str();
+    if let Some(connection) = backend.kubernetes()
+        && let Some(object) = Box::pin(find_declaring_name(connection, name, path)).await
+    {
+        return backend.read(&object).await;
+    }
+    backend.read(path).await
+}
+
+/// Returns the `ConfigNamespace` to which the `PublishRequest` called `name` refers, if that still declares `path`.
+async fn find_declaring_name(connection: &Connection, name: &str, path: &str) -> Option<String> {
+    let request = connection.recall::<PublishRequest>(name).await.ok()??;
+    let object = request.spec.namespace_ref.name;
+    let declared = connection.get_config_namespace(&object).await.ok()?;
+    (declared.spec.path == path).then_some(object)
 }
 
 /// Returns the changes of `request`, with those of the command line.

@@ -1,12 +1,15 @@
 //! `approve`. One request goes to `decide`. Many are shown together and confirmed once, and then each goes to `decide`
 //! with the digest that was shown, as `approve NAME --yes --digest DIGEST` would.
 
+use confman_api::ids::NamespacePath;
+use futures::StreamExt as _;
 use serde_json::json;
 
 use super::batch::{self, Batch, Request, RequestName, Selection, Standing, count_requests};
 use super::decide::{self, CommentArgs, DecisionInput};
 use crate::backend::Backend;
 use crate::client::connection::Options;
+use crate::concurrent;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::{capture, confirm};
@@ -84,18 +87,7 @@ async fn run_batch(options: &Options, args: &Approve) -> Result<(), Failure> {
         }
     }
 
-    // One after the other, so that of two requests for one key the first is published.
-    for request in &batch.requests {
-        let name = &request.shown.name;
-        let approval = Box::pin(approve(options, &batch.backend, request, args));
-        match name.suggesting_namespace(capture(approval)).await {
-            Ok(printed) => batch.report.approve(name, &printed)?,
-            Err(failure) => batch.report.fail(name, failure),
-        }
-        if batch.report.has_alarm() {
-            break;
-        }
-    }
+    Box::pin(approve_all(options, &mut batch, args)).await?;
 
     options
         .output
@@ -107,6 +99,42 @@ async fn run_batch(options: &Options, args: &Approve) -> Result<(), Failure> {
         )));
     }
     Ok(())
+}
+
+/// Approves the requests of unrelated namespaces at once. The others take turns, so that of two requests for one key the
+/// first is published.
+async fn approve_all(options: &Options, batch: &mut Batch, args: &Approve) -> Result<(), Failure> {
+    let (backend, mut rest) = (&batch.backend, batch.requests.as_slice());
+    while !rest.is_empty() && !batch.report.has_alarm() {
+        let (together, later) = rest.split_at(count_unrelated(rest.iter().map(|request| &request.scope)));
+        let mut approvals = concurrent::in_order(together.iter().map(|request| async move {
+            let (name, approval) = (&request.shown.name, Box::pin(approve(options, backend, request, args)));
+            (name, name.suggesting_namespace(capture(approval)).await)
+        }));
+        while let Some((name, result)) = approvals.next().await {
+            match result {
+                Ok(printed) => batch.report.approve(name, &printed)?,
+                Err(failure) => batch.report.fail(name, failure),
+            }
+        }
+        rest = later;
+    }
+    Ok(())
+}
+
+/// Counts the leading `paths` of which none is at or below another, up to as many as can be approved at once.
+fn count_unrelated<'a>(paths: impl Iterator<Item = &'a NamespacePath>) -> usize {
+    let mut earlier = Vec::<&NamespacePath>::new();
+    for path in paths.take(concurrent::MAX_CALLS) {
+        if earlier
+            .iter()
+            .any(|&other| other == path || other.is_below(path) || path.is_below(other))
+        {
+            break;
+        }
+        earlier.push(path);
+    }
+    earlier.len()
 }
 
 /// Fails each digest that no selected request has, since the caller expects a change to be approved that will not be.
@@ -163,8 +191,34 @@ fn confirm_all(batch: &Batch, selection: &Selection) -> Result<(), Failure> {
 async fn approve(options: &Options, backend: &Backend, request: &Request, args: &Approve) -> Result<(), Failure> {
     let (name, digest) = (&request.shown.name, request.shown.digest.as_str());
     let input = args.to_input(Some(name.name.as_str()), Some(digest), false);
+    // The request may have changed during the prompt, or through an earlier approval.
+    if let Some(connection) = backend.kubernetes() {
+        connection.forget_reads();
+    }
     match backend.kubernetes().filter(|_| request.is_object) {
         Some(connection) => Box::pin(decide::run_in_kubernetes(&name.connection(connection), &input)).await,
         None => Box::pin(decide::run(&batch::with_text_output(options), input)).await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn request_waits_for_an_earlier_one_of_its_namespace_an_ancestor_or_a_descendant() {
+        for (paths, count) in [
+            ("/a /ab /b/c /b/d", 4),
+            ("/a /b /a /c", 2),
+            ("/a /b /a/c", 2),
+            ("/a/c /b /a", 2),
+            ("/ /a", 1),
+        ] {
+            let parsed: Vec<_> = paths
+                .split(' ')
+                .map(|it| NamespacePath::parse(it).expect("a path"))
+                .collect();
+            assert_eq!(count_unrelated(parsed.iter()), count, "{paths}");
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! `audit`: lists or follows audit events, or verifies the audit log's hash chain.
 
 mod follow;
+mod report;
 mod source;
 mod state;
 
@@ -25,23 +26,37 @@ use super::activity::{collect_first, describe_change};
 use super::key_path::{self, Purpose};
 use crate::backend::{Backend, Target};
 use crate::candidates;
+use crate::change::publishing::parse_past_time;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
 use crate::output::table::{Cell, DIM, SUCCESS, Table};
+use crate::output::{Format, print_notice, write_raw};
 use crate::request::named::{self, RequestObjects};
 use crate::text::{excerpt, shown_path};
 
+const DEFAULT_LIMIT: u16 = 50;
+
 /// Arguments of `audit`.
 #[derive(Clone, Debug, clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Audit {
     /// A key, or a namespace with its descendants. Default: the topmost `ConfigNamespace`, else /.
     #[arg(id = "place", value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
     location: Option<String>,
-    /// Maximum number of events, newest first.
-    #[arg(short, long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=1000))]
-    limit: u16,
+    #[arg(help = "Maximum number of events [default: 50]. With --exceptions, --since, --until or -o csv: all")]
+    #[arg(short, long, value_parser = clap::value_parser!(u16).range(1..=1000))]
+    limit: Option<u16>,
+    /// List only the changes of what applications got that no second person approved, each with the reason.
+    #[arg(long, conflicts_with_all = ["values", "verify", "follow"])]
+    exceptions: bool,
+    /// List the events since this time, such as 2026-03-01T12:00:00Z or 2026-03-01, or this long ago, such as 90d.
+    #[arg(long, value_name = "TIME", value_parser = parse_past_time, conflicts_with_all = ["verify", "follow"])]
+    since: Option<Timestamp>,
+    /// List the events before this time. A date means its start in UTC, so that day is left out.
+    #[arg(long, value_name = "TIME", value_parser = parse_past_time, conflicts_with_all = ["verify", "follow"])]
+    until: Option<Timestamp>,
     /// List only changes of values, each with its author, old and new value, and request.
     #[arg(long, conflicts_with_all = ["verify", "follow"])]
     values: bool,
@@ -66,9 +81,21 @@ impl Audit {
     pub(super) fn is_following(&self) -> bool {
         self.follow
     }
+
+    pub(super) fn prints_csv(&self) -> bool {
+        !(self.values || self.verify || self.follow)
+    }
+
+    /// Whether the listing answers a question, so that it must be whole, and may be empty.
+    fn is_report(&self, format: Format) -> bool {
+        self.exceptions || self.since.is_some() || self.until.is_some() || format == Format::Csv
+    }
 }
 
 pub(crate) async fn run(options: &Options, args: &Audit) -> Result<(), Failure> {
+    if args.until.is_some() && args.until < args.since {
+        return Err(FailureKind::Usage.with_message("--until is before --since; swap them"));
+    }
     let path = args.location.as_deref();
     if args.follow {
         let (after, state_file) = (args.after.unwrap_or_default(), args.state_file.as_deref());
@@ -87,22 +114,34 @@ async fn print_log(options: &Options, backend: &Backend, path: Option<&str>, arg
     if args.verify {
         return Box::pin(verify_chain(options, &nodes, &location)).await;
     }
-    let mut found = fetch_newest_events(&nodes, &location.namespace, location.key.as_ref(), args).await;
-    let is_missing = found
-        .as_ref()
-        .map_or_else(|failure| failure.kind == FailureKind::NotFound, Vec::is_empty);
-    if let (true, Some(_), Ok(namespace)) = (is_missing, &location.key, location.as_namespace()) {
-        // The last path segment, parsed as a key, may really be a namespace that has no `ConfigNamespace` here. If it
-        // is neither, the nodes return an error.
-        found = fetch_newest_events(&nodes, &namespace, None, args).await;
-    }
-    let events = found?;
-    if events.is_empty() {
-        let kind = args.kind.map_or_default(|kind| format!("{kind} "));
-        let message = format!("there is no {kind}event of {} that you may see", location.path());
+    let is_report = args.is_report(options.output);
+    let events = Box::pin(fetch_events_at(&nodes, &location, args, is_report)).await?;
+    let kind = args.kind.map_or_default(|kind| format!("{kind} "));
+    let noun = if args.exceptions { "exception" } else { "event" };
+    if events.is_empty() && !is_report {
+        let message = format!("there is no {kind}{noun} of {} that you may see", location.path());
         return Err(FailureKind::NotFound.with_message(message));
     }
+    if events.is_empty() {
+        print_notice(&format!(
+            "No {kind}{noun} of {} that you may see matches.",
+            location.path()
+        ));
+    } else if is_report && path.is_none() && !location.namespace.is_root() {
+        print_notice(&format!(
+            "This covers only {}; for the whole cluster, name /.",
+            location.path()
+        ));
+    }
+
+    if options.output == Format::Csv {
+        return write_raw(report::to_csv(&events).as_bytes());
+    }
     let wide = options.output.is_wide();
+    if args.exceptions {
+        let table = || report::format_exceptions(&events, wide);
+        return options.output.print(&json!({"items": events}), table);
+    }
     let changes = if args.values && !options.output.is_machine_readable() {
         Some(Box::pin(fetch_changes(&nodes, &events, wide)).await?)
     } else {
@@ -166,29 +205,57 @@ async fn fetch_changes(
     Ok(changes)
 }
 
+/// Fetches the events of the key at `location`, or else those of the namespace.
+async fn fetch_events_at(
+    nodes: &NodeConnection,
+    location: &ConfigLocation,
+    args: &Audit,
+    is_report: bool,
+) -> Result<Vec<AuditEventWithDetail>, Failure> {
+    let limit = args.limit.or((!is_report).then_some(DEFAULT_LIMIT));
+    let is_not_found = |failure: &Failure| failure.kind == FailureKind::NotFound;
+    let of_key = fetch_newest_events(nodes, &location.namespace, location.key.as_ref(), args, limit).await;
+    let is_missing = of_key.as_ref().map_or_else(is_not_found, Vec::is_empty);
+    let (true, Some(_), Ok(namespace)) = (is_missing, &location.key, location.as_namespace()) else {
+        return of_key;
+    };
+
+    // The last path segment, parsed as a key, may really be a namespace that has no `ConfigNamespace` here. If it is
+    // neither, the nodes' error stands, so that a misspelt path never gives a clean report.
+    let of_namespace = fetch_newest_events(nodes, &namespace, None, args, limit).await;
+    let may_be_key = is_report && of_key.is_ok() && of_namespace.as_ref().is_err_and(is_not_found);
+    if may_be_key && Box::pin(key_path::exists(nodes, location, true)).await? {
+        return of_key;
+    }
+    of_namespace
+}
+
 /// Fetches the newest events of one key, or of a namespace and its descendants.
 async fn fetch_newest_events(
     nodes: &NodeConnection,
     namespace: &NamespacePath,
     key: Option<&ConfigKey>,
     args: &Audit,
+    limit: Option<u16>,
 ) -> Result<Vec<AuditEventWithDetail>, Failure> {
     let query = AuditQuery {
         key: key.cloned(),
         kind: args.kind,
+        from: args.since,
+        to: args.until,
+        exceptions: args.exceptions,
         ..AuditQuery::default()
     };
     let is_selective = args.values || args.kind.is_some();
     // One event beyond the limit shows that there are more.
-    let page_size = if is_selective {
-        limits::PAGE_SIZE.value
-    } else {
-        limits::PAGE_SIZE.value.min(usize::from(args.limit) + 1)
+    let page_size = match limit {
+        Some(limit) if !is_selective => limits::PAGE_SIZE.value.min(usize::from(limit) + 1),
+        Some(_) | None => limits::PAGE_SIZE.value,
     };
     let is_wanted = |AuditEventWithDetail { event, .. }: &AuditEventWithDetail| {
         !args.values || (ChangeKind::from_action(event.action) == ChangeKind::Values && event.change.is_some())
     };
-    let events = Box::pin(collect_first(args.limit, async |mut paging: Paging| {
+    let fetch_page = async |mut paging: Paging| {
         paging.limit = Some(page_size);
         let listed = nodes
             .client
@@ -198,8 +265,11 @@ async fn fetch_newest_events(
             page.items.retain(is_wanted);
             page
         })
-    }))
-    .await;
+    };
+    let events = match limit {
+        Some(limit) => Box::pin(collect_first(limit, fetch_page)).await,
+        None => Box::pin(collect_pages(fetch_page)).await,
+    };
     let what = key.map_or_else(|| namespace.to_string(), |key| shown_path(namespace, key));
     events.map_err(|error| nodes.to_failure(&format!("read the audit log of {what}"), &error))
 }
@@ -273,7 +343,8 @@ fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> 
         format!(
             "{SUCCESS}The audit log is intact:{SUCCESS:#} {} events, {} of them not shown to you.\n{note}It ends with \
              {}\n{DIM}Save this hash: if a later log verifies but no longer contains it, the log was \
-             rewritten.{DIM:#}\n",
+             rewritten.\nTo list undos, hand edits and every other change without a second person, use \
+             --exceptions.{DIM:#}\n",
             end.count, end.hidden, end.hash
         )
     })

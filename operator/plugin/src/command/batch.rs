@@ -9,14 +9,12 @@ use std::fmt;
 
 use clap::builder::NonEmptyStringValueParser;
 use clap_complete::engine::ArgValueCandidates;
-use futures::StreamExt as _;
 use serde::Serialize;
 
 pub(super) use self::group::count_requests;
 use self::load::Loader;
 pub(super) use self::load::{Request, Standing};
 use crate::backend::Backend;
-use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::with_namespace;
@@ -24,8 +22,7 @@ use crate::output::table::ERROR;
 use crate::output::{Format, print_notice};
 use crate::request::details::Comments;
 use crate::text::{comma_separated, sanitize};
-
-const CONCURRENT_READS: usize = 8;
+use crate::{candidates, concurrent};
 
 /// Arguments that select one or many requests.
 #[derive(Clone, Debug, clap::Args)]
@@ -117,11 +114,11 @@ impl Batch {
         let wanted = Box::pin(select::find(&backend, selection)).await?;
 
         let loader = &Loader::new(backend.clone(), comments);
-        let reads = futures::stream::iter(wanted).map(|(name, object)| async move {
+        let reads = wanted.into_iter().map(|(name, object)| async move {
             let read = name.suggesting_namespace(Box::pin(loader.load(&name, object))).await;
             (name, read)
         });
-        let reads: Vec<_> = reads.buffered(CONCURRENT_READS).collect().await;
+        let reads = concurrent::all(reads).await;
 
         let (mut requests, mut report) = (Vec::new(), Report::new(options.output));
         for (name, read) in reads {

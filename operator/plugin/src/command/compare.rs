@@ -6,21 +6,23 @@ mod keys;
 mod many;
 mod pair;
 
+use std::future::ready;
 use std::time::Duration;
 
 use clap_complete::engine::ArgValueCandidates;
+use futures::future::join;
 
-use self::children::Descendants;
 use self::keys::warn_if_same_namespace;
 use self::pair::Report;
-use crate::candidates;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
-use crate::contexts::ContextPair;
+use crate::contexts::{Context, ContextPair};
 use crate::failure::{Failure, FailureKind};
+use crate::optional::or_warn;
 use crate::output::print_notice;
 use crate::request::outcome::parse_duration;
 use crate::text::sanitize;
+use crate::{candidates, concurrent};
 
 /// Arguments of `compare`.
 #[derive(Clone, Debug, clap::Args)]
@@ -66,8 +68,15 @@ pub(crate) async fn run(options: &Options, args: &Compare) -> Result<(), Failure
 async fn compare_two(options: &Options, args: &Compare) -> Result<bool, Failure> {
     let second_name = args.b.as_ref().unwrap_or(&args.a);
     let [from, to] = args.context_pair.open(options, &args.a, second_name).await?;
-    let first = from.read(&args.a).await?;
-    let second = to.read(second_name).await?;
+    let wants_note = !args.recursive && !options.output.is_machine_readable();
+    let (views, has_children) = Box::pin(read_two(
+        [&from, &to],
+        [args.a.as_str(), second_name.as_str()],
+        wants_note,
+    ))
+    .await?;
+    let [first, second] = views;
+
     let (a, b) = (from.label(&first), to.label(&second));
     let has_contexts = args.context_pair.is_given();
     if has_contexts {
@@ -85,12 +94,27 @@ async fn compare_two(options: &Options, args: &Compare) -> Result<bool, Failure>
     if report.has_differences() && !options.output.is_machine_readable() {
         print_notice(&sanitize(&legend));
     }
-    if !args.recursive && !options.output.is_machine_readable() {
-        // The comparison itself has succeeded, so a failure here only costs the note.
-        let has_children = async |view: &EffectiveView| Descendants::find(view).await.is_ok_and(|it| !it.is_empty());
-        if has_children(&first).await || has_children(&second).await {
-            print_notice("The namespaces below them were not compared; --recursive includes those.");
-        }
+    if has_children {
+        print_notice("The namespaces below them were not compared; --recursive includes those.");
     }
     unread.map_or(Ok(report.has_differences()), Err)
+}
+
+/// Reads the permanent values of both sides. If the caller `wants_note`, also finds whether either has descendants.
+async fn read_two(
+    [from, to]: [&Context; 2],
+    [a, b]: [&str; 2],
+    wants_note: bool,
+) -> Result<([EffectiveView; 2], bool), Failure> {
+    let live = concurrent::both(from.run(from.backend.read(a)), to.run(to.backend.read(b))).await?;
+    let roots = live.each_ref().map(|view| (view.nodes.clone(), view.path.clone()));
+    let find_children = Box::pin(async {
+        // A failure here only costs the note.
+        wants_note && or_warn("a note on the namespaces below them", children::exist(&roots).await) == Some(true)
+    });
+
+    let [first, second] = live.map(|view| ready(Ok(view)));
+    let permanent = concurrent::both(from.read_permanent(first), to.read_permanent(second));
+    let (views, has_children) = join(permanent, find_children).await;
+    Ok((views?, has_children))
 }

@@ -40,8 +40,8 @@ use crate::request::inbox::Inbox;
 use crate::request::outcome::{self, Decision, TimeoutArgs};
 use crate::request::view::{self, RequestView};
 use crate::request::{
-    DigestCheck, check_reviewed_digest, is_final, print_effective_changes, select, state_name, status_digest, unknown,
-    verify_digest, waiting,
+    DigestCheck, check_reviewed_digest, is_final, print_effective_changes, select, state_name, status_digest, subtree,
+    unknown, verify_digest, waiting,
 };
 use crate::review_object::{self, ReviewObject};
 use crate::text::comma_separated;
@@ -309,7 +309,11 @@ async fn run_on_nodes(
 
     if input.prompt {
         write(&view.render())?;
+        Box::pin(subtree::print(options, nodes, &request)).await?;
         details::print(nodes, &request, input.comments()).await?;
+        if decision == Decision::Undo {
+            Box::pin(undo::print_served(nodes, &request)).await;
+        }
         let diff = review.and_then(|review| review.diff.as_ref());
         let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
         // A missing diff counts as truncated, since the reviewer has not seen the values either.
@@ -359,16 +363,20 @@ async fn submit_decision(
     // undo is always written again, because the earlier one may have been rejected.
     // `steps_before` counts the entries of `status.recorded`, so that the wait below does not take an earlier step for
     // the answer to this review.
-    let steps_before = if is_final(object) && decision != Decision::Undo && is_repeated {
-        recorded_step_count(object)
+    let latest = if is_final(object) && decision != Decision::Undo && is_repeated {
+        object.clone()
     } else {
-        let written = write_review(connection, &name, "/status/digest", digest, reviews, &user.name, input).await?;
-        recorded_step_count(&written)
+        write_review::<PublishRequest>(connection, &name, "/status/digest", digest, reviews, &user.name, input).await?
     };
-    let advice = format!("explain {name}");
-    let outcome = outcome::watch_until(connection, &name, &advice, Some(input.timeout), |current| {
-        outcome::review_outcome(current, &user.name, decision, steps_before)
-    })
+    let (steps_before, advice) = (recorded_step_count(&latest), format!("explain {name}"));
+    let inspect = |current: &PublishRequest| outcome::review_outcome(current, &user.name, decision, steps_before);
+    let outcome = Box::pin(outcome::watch_from(
+        connection,
+        latest,
+        &advice,
+        Some(input.timeout),
+        inspect,
+    ))
     .await?;
     connection.print(&outcome.object, || outcome.message.clone() + "\n")?;
     waiting::print(&Box::pin(waiting::for_object(connection, &outcome.object)).await);

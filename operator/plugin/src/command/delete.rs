@@ -1,11 +1,13 @@
-//! `delete`: requests the deletion of keys, discards drafts, or deletes an empty namespace.
+//! `delete`: requests the deletion of keys, discards drafts, or deletes a namespace.
 
 use std::collections::BTreeMap;
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::client::Precondition;
+use confman_api::comment::CommentBody;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::RequestSpec;
+use confman_api::namespaces::PendingView;
 use confman_api::publish_request::PublishingOptions;
 use confman_api::value::ConfigValue;
 use serde_json::json;
@@ -21,19 +23,22 @@ use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::concurrent;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::{KUBECTL_CONFMAN, with_namespace};
 use crate::output::{confirm, print_notice};
+use crate::request::subtree;
 use crate::text::{sanitize, shown_keys, shown_path};
 
 /// Arguments of `delete`.
 #[derive(Clone, Debug, clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Delete {
     /// A key, or a namespace. A namespace that is not empty is kept, and what is in the way is listed.
     #[arg(value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
     target: String,
     /// More keys of the same namespace.
-    #[arg(value_name = "KEY", conflicts_with_all = ["all", "drafts"], add = ArgValueCandidates::new(candidates::keys))]
+    #[arg(value_name = "KEY", conflicts_with_all = ["all", "drafts", "recursive"], add = ArgValueCandidates::new(candidates::keys))]
     more_keys: Vec<String>,
     /// Request the deletion of all the namespace's own keys, and keep the namespace.
     #[arg(long)]
@@ -41,6 +46,9 @@ pub(crate) struct Delete {
     /// Discard everyone's drafts in the namespace at once, and keep the namespace.
     #[arg(long, conflicts_with = "all")]
     drafts: bool,
+    /// Request the deletion of the namespace and those below it, with their values, roles, API keys and config maps.
+    #[arg(long, conflicts_with_all = ["all", "drafts"])]
+    recursive: bool,
     /// Do not prompt. Only the deletion of named keys needs no confirmation.
     #[arg(short, long)]
     yes: bool,
@@ -62,7 +70,9 @@ pub(crate) async fn run(options: &Options, args: &Delete) -> Result<(), Failure>
     let backend = Backend::select(options, Target::Location(&args.target)).await?;
     let (nodes, location) = match Box::pin(find_namespace(&backend, &args.target)).await {
         Ok(found) => found,
-        Err(failure) if args.all || args.drafts || failure.kind == FailureKind::Runtime => return Err(failure),
+        Err(failure) if args.all || args.drafts || args.recursive || failure.kind == FailureKind::Runtime => {
+            return Err(failure);
+        }
         Err(_) => return Box::pin(delete_keys(options, args)).await,
     };
     let path = &location.namespace;
@@ -79,6 +89,9 @@ pub(crate) async fn run(options: &Options, args: &Delete) -> Result<(), Failure>
     }
     if args.all {
         return Box::pin(request_deletion(options, &backend, &location, None, args)).await;
+    }
+    if args.recursive {
+        return Box::pin(delete_subtree(options, &nodes, path, args)).await;
     }
     check_no_request_options(&args.change_set)?;
     if args.drafts {
@@ -114,7 +127,6 @@ async fn find_key(options: &Options, text: &str) -> Result<(Backend, ConfigLocat
     let locate = async |backend: &Backend, path: &str| -> Result<_, Failure> {
         let (nodes, location) = backend.connect(Some(path)).await?;
         require_namespace(&nodes, &location.namespace).await?;
-        nodes.close_port_forward();
         Ok((backend.clone(), location))
     };
     Box::pin(key_path::run(options, text, Purpose::Delete, locate)).await
@@ -123,8 +135,9 @@ async fn find_key(options: &Options, text: &str) -> Result<(Backend, ConfigLocat
 async fn delete_keys(options: &Options, args: &Delete) -> Result<(), Failure> {
     let (backend, first) = find_key(options, &args.target).await?;
     let mut keys = vec![first.require_key()?.clone()];
-    for text in &args.more_keys {
-        let (_, other) = find_key(options, text).await?;
+    let others = concurrent::all(args.more_keys.iter().map(|text| find_key(options, text))).await;
+    for (text, found) in args.more_keys.iter().zip(others) {
+        let (_, other) = found?;
         if other.namespace != first.namespace || other.object != first.object {
             return Err(FailureKind::Usage.with_message(format!(
                 "{text} is not in {}, and a request changes one namespace; delete it separately",
@@ -146,8 +159,8 @@ async fn request_deletion(
 ) -> Result<(), Failure> {
     let path = &location.namespace;
     // The values outlive their `ConfigNamespace`, and then only the nodes can take the request.
-    let (backend, _) = Box::pin(find_destination(selected, location, None)).await?;
-    let view = backend.read(path.as_str()).await?;
+    let (backend, destination) = Box::pin(find_destination(selected, location, None)).await?;
+    let view = Box::pin(backend.read_with_config_sets(&destination)).await?;
 
     let mut changes = BTreeMap::<ConfigKey, Option<ConfigValue>>::new();
     for key in keys.unwrap_or_else(|| own_keys(&view)) {
@@ -204,6 +217,7 @@ fn way_past_schema(path: &NamespacePath) -> String {
     format!(
         "\nTo delete every key, an admin must first remove the schema: spec.schema of the ConfigNamespace, or else in \
          the console. If it is an ancestor's, ask its admins to make the keys optional.\n\
+         To delete the namespace with its keys and schema, use --recursive.\n\
          To delete only the other keys, name them:\n  {KUBECTL_CONFMAN} delete {prefix}/KEY..."
     )
 }
@@ -279,6 +293,50 @@ async fn delete_namespace(
 ) -> Result<(), Failure> {
     let pending = nodes.client.request_namespace_deletion(path, None).await;
     let pending = pending.map_err(|error| nodes.to_failure(&format!("delete {path}"), &error))?;
+    Box::pin(report_deletion(options, nodes, path, pending, args)).await
+}
+
+async fn delete_subtree(
+    options: &Options,
+    nodes: &NodeConnection,
+    path: &NamespacePath,
+    args: &Delete,
+) -> Result<(), Failure> {
+    if PublishingOptions::from(args.change_set.publishing) != PublishingOptions::default() {
+        return Err(
+            FailureKind::Usage.with_message("the publishing options do not apply to --recursive; leave them out")
+        );
+    }
+    let to_failure = |error| nodes.to_failure(&format!("delete {path}"), &error);
+    let planned = nodes.client.plan_recursive_deletion(path).await.map_err(to_failure)?;
+    let description = Box::pin(subtree::describe(options, nodes, path, &planned)).await;
+    options.output.print_aside(&description)?;
+    args.require_confirmation(&format!(
+        "Request the deletion of all this? The history of {path} is kept."
+    ))?;
+
+    let pending = nodes.client.request_recursive_deletion(path, planned.digest).await;
+    let pending = pending.map_err(to_failure)?;
+    if let Some(comment) = args.change_set.to_request_args(None).reason {
+        let body = CommentBody { comment, key: None };
+        let is_recorded = match &pending {
+            Some(pending) => nodes.client.add_comment(&pending.request_id, &body).await.is_ok(),
+            None => false,
+        };
+        if !is_recorded {
+            print_notice("warning: the reason was not recorded");
+        }
+    }
+    Box::pin(report_deletion(options, nodes, path, pending, &args.change_set)).await
+}
+
+async fn report_deletion(
+    options: &Options,
+    nodes: &NodeConnection,
+    path: &NamespacePath,
+    pending: Option<PendingView>,
+    args: &ChangeSetArgs,
+) -> Result<(), Failure> {
     let Some(pending) = pending else {
         let result = json!({"namespace": path, "deleted": true});
         return options

@@ -50,7 +50,7 @@ impl Diff {
 }
 
 async fn diff_manifests(connection: &Connection, args: &Diff) -> Result<(), Failure> {
-    let plans = Box::pin(plan::plan_manifests(&connection.options, &args.filename)).await?;
+    let plans = Box::pin(plan::plan_manifests(connection, &args.filename)).await?;
     connection.print(&json!({"items": plans}), || {
         if connection.options.output == Format::Markdown {
             report::render_markdown(&plans)

@@ -11,6 +11,7 @@ use crate::candidates;
 use crate::client::connection::Options;
 use crate::failure::{Failure, FailureKind};
 use crate::output::{can_prompt, confirm, warnings};
+use crate::request::on_nodes::read_request;
 use crate::text::sanitize;
 
 /// Arguments of `dismiss`.
@@ -30,7 +31,7 @@ pub(crate) struct Dismiss {
 pub(crate) async fn run(options: &Options, args: &Dismiss) -> Result<(), Failure> {
     let (name, approver) = (&args.name, &args.approver);
     let (nodes, id) = connect_to_request(options, name).await?;
-    let current = Box::pin(nodes.client.get_publish_request(&id)).await.ok().flatten();
+    let current = Box::pin(read_request("the effect on a standby change", &nodes, id.as_str())).await;
     let what = match &current {
         Some(request) if is_unreviewed_author(request, approver) => "exemption from review",
         Some(_) | None => "approval",

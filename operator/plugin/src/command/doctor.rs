@@ -29,7 +29,7 @@ use serde_json::json;
 
 use self::finding::{Finding, Section, Status};
 use crate::client::connection::Connection;
-use crate::client::nodes::NodeConnection;
+use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
 
@@ -42,22 +42,24 @@ pub(crate) struct Doctor {
 }
 
 pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Failure> {
+    let (user, cluster) = tokio::join!(
+        Box::pin(KubernetesUser::current(connection)),
+        Box::pin(connection.select_cluster(None)),
+    );
     // Without the API server nothing else can be checked.
-    let user = KubernetesUser::current(connection).await?;
-    let cluster = connection.select_cluster(None).await;
+    let user = user?;
     let found = cluster.as_ref().ok();
 
-    let (install, mut rbac, admission, from_nodes, namespace) = tokio::join!(
+    let (install, mut rbac, former_admins, admission, from_nodes, namespace) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
         Box::pin(rbac::check(connection, found, &user)),
+        Box::pin(former_admins::check(connection, found)),
         Box::pin(check_admission(connection, found, &user)),
         Box::pin(check_with_nodes(connection, found)),
         Box::pin(namespace::check(connection, found, args.strict)),
     );
     let [health, identity, inheritance, storage, tls, rollouts, schemas] = from_nodes;
-    if let Some(cluster) = found {
-        rbac.extend(Box::pin(former_admins::check(connection, cluster)).await);
-    }
+    rbac.extend(former_admins);
 
     let has_missing_piece = namespace.iter().any(|finding| finding.status == Status::Warning);
     let sections = [
@@ -107,18 +109,45 @@ async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanClust
         return std::array::from_fn(|_| skipped_without_cluster());
     };
     let nodes = NodeConnection::for_cluster(connection, cluster, None).await;
-    let mut identity = identity::check(nodes.as_ref(), cluster).await;
-    identity.extend(Box::pin(secret_readers::check(nodes.as_ref().ok(), cluster)).await);
-    identity.extend(Box::pin(collisions::check(nodes.as_ref().ok(), cluster)).await);
-    [
-        Box::pin(health::check(nodes.as_ref().ok(), cluster)).await,
-        identity,
-        inheritance::check(nodes.as_ref().ok()).await,
-        storage::check(nodes.as_ref().ok()).await,
-        vec![tls::check(nodes.as_ref().ok(), cluster).await],
-        Box::pin(rollouts::check(nodes.as_ref().ok())).await,
-        Box::pin(schemas::check(nodes.as_ref().ok())).await,
-    ]
+    let reached = nodes.as_ref().ok();
+    let (health, mut identity, secret_readers, collisions, storage, from_list) = tokio::join!(
+        Box::pin(health::check(reached, cluster)),
+        Box::pin(identity::check(nodes.as_ref(), cluster)),
+        Box::pin(secret_readers::check(reached, cluster)),
+        Box::pin(collisions::check(reached, cluster)),
+        Box::pin(storage::check(reached)),
+        Box::pin(check_with_namespaces(reached, cluster)),
+    );
+    let [inheritance, tls, rollouts, schemas] = from_list;
+    identity.extend(secret_readers);
+    identity.extend(collisions);
+    [health, identity, inheritance, storage, tls, rollouts, schemas]
+}
+
+/// Returns the findings on inheritance, TLS, rollouts and schemas, which share one list of the config namespaces.
+async fn check_with_namespaces(nodes: Option<&NodeConnection>, cluster: &ConfmanCluster) -> [Vec<Finding>; 4] {
+    let skip = async |why: &'static str| {
+        let skipped = |check: &'static str| vec![Finding::skipped(check, why)];
+        [
+            skipped(inheritance::CHECK_NAME),
+            vec![Box::pin(tls::check(nodes, &[], cluster)).await],
+            skipped(rollouts::CHECK_NAME),
+            skipped(schemas::CHECK_NAME),
+        ]
+    };
+    let Some(nodes) = nodes else {
+        return skip("this check needs the nodes").await;
+    };
+    let Ok(namespaces) = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await else {
+        return skip("the nodes do not list the config namespaces for you").await;
+    };
+    let (inheritance, tls, rollouts, schemas) = tokio::join!(
+        Box::pin(inheritance::check(nodes, &namespaces)),
+        Box::pin(tls::check(Some(nodes), &namespaces, cluster)),
+        Box::pin(rollouts::check(nodes, &namespaces)),
+        Box::pin(schemas::check(nodes, &namespaces)),
+    );
+    [inheritance, vec![tls], rollouts, schemas]
 }
 
 fn skipped_without_cluster() -> Vec<Finding> {

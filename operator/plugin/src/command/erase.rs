@@ -10,6 +10,7 @@ use confman_api::erasure::{ErasureBody, ErasureSearchBody, ErasureTarget};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::internal::RequestState;
 use confman_api::publish_request::PublishRequestView;
+use futures::future::join;
 
 use super::key_path;
 use crate::backend::lookup::connect_to_request;
@@ -88,14 +89,15 @@ pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> 
         body.targets = Box::pin(search(&nodes, &body.namespace)).await?;
     }
 
-    let plan = Box::pin(Plan::load(options, &nodes, body)).await?;
+    let (plan, caller) = join(Box::pin(Plan::load(options, &nodes, body)), Box::pin(nodes.whoami())).await;
+    let plan = plan?;
     if args.dry_run {
         return options.output.print(&plan.view, || plan.render());
     }
     options.output.print_aside(&plan.render())?;
 
     let advice = "Read the plan above, then add --yes";
-    let question = if nodes.whoami().await?.cluster_owner.is_some() {
+    let question = if caller?.cluster_owner.is_some() {
         "Review is off, so a root admin needs no approval. Erase this for good?"
     } else {
         "Ask a second admin to erase this for good?"

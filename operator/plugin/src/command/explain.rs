@@ -25,6 +25,7 @@ use crate::client::connection::Options;
 use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::objects::conditions;
+use crate::optional::answer_or_warn;
 use crate::output::actions;
 use crate::output::suggestion::{KUBECTL_CONFMAN, prefix_for_other_user};
 use crate::output::table::BOLD;
@@ -100,7 +101,8 @@ pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure
 
 async fn name_of_later_revision(nodes: &NodeConnection, request: &PublishRequestView) -> Option<String> {
     let later = request.revised_by.as_ref()?;
-    let listed = nodes.client.list_revisions(&request.id).await.ok()?;
+    let listed = nodes.client.list_revisions(&request.id).await;
+    let listed = answer_or_warn("the name of the later revision", listed)?;
     listed.revisions.into_iter().find(|it| it.id == *later)?.name
 }
 
@@ -186,7 +188,7 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
             ),
         },
         (Some(Approved), _) if let Some(reason) = hold_reason(&status) => {
-            (format!("{name} is {reason}."), explain_held(object, &status))
+            (format!("{name} is {reason}."), explain_delay(object, &status))
         }
         (Some(Approved), _) if is_unreviewed => (
             format!("{name} needs no review, and waits to be published."),
@@ -264,7 +266,7 @@ fn advise_after_undo(name: &str, status: &PublishRequestStatus) -> String {
 }
 
 /// Says what can be done about an approved request that waits for its `publishAt` or the end of a freeze.
-fn explain_held(object: &PublishRequest, status: &PublishRequestStatus) -> String {
+fn explain_delay(object: &PublishRequest, status: &PublishRequestStatus) -> String {
     let (name, plugin) = (object.name_any(), prefix_for_other_user(object));
     let cancel = format!("To cancel it, {}: {plugin} withdraw {name}", requester(object));
     let is_frozen = conditions::find(&status.conditions, "Approved").is_some_and(|it| it.reason == "Frozen");

@@ -15,7 +15,7 @@ use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
 use super::onboard::is_applied_by_gitops;
-use crate::backend::{Backend, Target, http_api};
+use crate::backend::{Backend, Target};
 use crate::candidates;
 use crate::change::publishing::parse_future_time;
 use crate::client::connection::{Connection, Options};
@@ -25,11 +25,14 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::governance::Governed as _;
 use crate::objects::conditions;
 use crate::objects::json_patch::FIELD_MANAGER;
+use crate::optional::answer_or_warn;
 use crate::output::print_notice;
 use crate::output::suggestion::KUBECTL_CONFMAN;
-use crate::request::outcome::{TimeoutArgs, WaitStep, watch_until};
+use crate::request::on_nodes;
+use crate::request::outcome::{TimeoutArgs, WaitStep, watch_from};
 use crate::text::{comma_separated, sanitize};
 
+const APPROVALS: &str = "the approvals that it needs";
 const ANOTHER_ADMIN: &str = "another admin";
 
 /// Arguments of `unfreeze`, which `freeze` also has.
@@ -102,7 +105,8 @@ async fn set_on_nodes(
         .await;
     match written.map_err(failed)? {
         GovernedResult::InForce(applied) => {
-            let current = nodes.client.get_namespace(&path).await.ok().flatten();
+            let current = nodes.client.get_namespace(&path).await;
+            let current = answer_or_warn("a freeze that still applies", current).flatten();
             let remaining = current.and_then(|it| it.effective?.freeze);
             let remaining = remaining.map(|it| format!("the freeze of {} still applies", it.namespace));
             let message = applied_message(path.as_str(), wanted, remaining.as_deref());
@@ -110,7 +114,7 @@ async fn set_on_nodes(
         }
         GovernedResult::Pending(pending) => {
             let id = pending.request_id.as_str();
-            let request = http_api::get_request(nodes, id).await.ok();
+            let request = Box::pin(on_nodes::read_request(APPROVALS, nodes, id)).await;
             let command = if nodes.object_uid.is_some() {
                 format!("kubectl confman ui, request {id}")
             } else {
@@ -147,13 +151,11 @@ async fn set_in_object(
     }
     let generation = written.metadata.generation;
     let inspect = |object: &ConfigNamespace| inspect_object(object, generation, wanted);
-    let outcome = Box::pin(watch_until(connection, name, "status", Some(wait.timeout), inspect)).await?;
+    let outcome = Box::pin(watch_from(connection, written, "status", Some(wait.timeout), inspect)).await?;
     let (object, mut message) = (outcome.object, outcome.message);
     if let Some(pending) = object.governance_state().pending.filter(|_| !object.is_applied()) {
-        let request = match Box::pin(NodeConnection::connect(connection, Some(&object.spec.cluster_ref))).await {
-            Ok(nodes) => http_api::get_request(&nodes, &pending.request_id).await.ok(),
-            Err(_) => None,
-        };
+        let find = on_nodes::find_on_nodes(APPROVALS, connection, &object.spec.cluster_ref, &pending.request_id);
+        let request = Box::pin(find).await.map(|(_, request)| request);
         let command = format!("kubectl confman -n {} approve namespace/{name}", connection.namespace);
         let advice = pending_message(&object.spec.path, request.as_ref(), &command);
         message = sanitize(&format!("{advice}\nIt loosens: {}", pending.loosens));

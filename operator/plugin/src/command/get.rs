@@ -10,6 +10,7 @@ use confman_api::effective::EffectiveValueView;
 use confman_api::ids::NamespacePath;
 use confman_api::value::ValueType;
 use confman_formats::export::SECRET_MASK;
+use futures::future::join;
 use serde_json::json;
 
 use super::key_path::{self, Purpose};
@@ -20,6 +21,7 @@ use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
+use crate::optional;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::table::{Cell, DIM, Table};
 use crate::output::{print_notice, write, write_raw};
@@ -59,17 +61,20 @@ async fn print_location(
     let Some(key) = &location.key else {
         return print_namespace(options, nodes, &location.namespace, secrets).await;
     };
-    let value = if secrets.masks() {
-        nodes.client.get_masked_value(&location.namespace, key).await
-    } else {
-        nodes.client.get_effective_value(&location.namespace, key).await
-    };
+    let read = Box::pin(async {
+        if secrets.masks() {
+            nodes.client.get_masked_value(&location.namespace, key).await
+        } else {
+            nodes.client.get_effective_value(&location.namespace, key).await
+        }
+    });
+    let (value, withheld) = join(read, Box::pin(nodes.client.count_withheld_changes(&location.namespace))).await;
     if let (Err(ClientError::Unreadable(_)), Ok(namespace)) = (&value, location.as_namespace()) {
         // The path is a namespace without a `ConfigNamespace` here, so the response was a page of its effective view.
         return print_namespace(options, nodes, &namespace, secrets).await;
     }
     let value = value.map_err(|error| nodes.to_failure(&what, &error))?;
-    print_held_changes(nodes, &location.namespace).await;
+    print_withheld_changes(withheld, &location.namespace);
     let Some(value) = value else {
         return Err(
             FailureKind::NotFound.with_message(format!("{} has no value, or you may not read it.", location.path()))
@@ -97,16 +102,19 @@ async fn print_namespace(
     namespace: &NamespacePath,
     secrets: SecretArgs,
 ) -> Result<(), Failure> {
-    let values = if secrets.masks() {
-        collect_pages(async |paging| nodes.client.list_masked_values(namespace, &paging).await).await
-    } else {
-        collect_pages(async |paging| nodes.client.list_effective_values(namespace, &paging).await).await
-    };
+    let read = Box::pin(async {
+        if secrets.masks() {
+            collect_pages(async |paging| nodes.client.list_masked_values(namespace, &paging).await).await
+        } else {
+            collect_pages(async |paging| nodes.client.list_effective_values(namespace, &paging).await).await
+        }
+    });
+    let (values, withheld) = join(read, Box::pin(nodes.client.count_withheld_changes(namespace))).await;
     let values = values.map_err(|error| nodes.to_failure(&format!("read {namespace}"), &error))?;
     if options.output.is_machine_readable() {
         secrets.check_output(&values)?;
     }
-    print_held_changes(nodes, namespace).await;
+    print_withheld_changes(withheld, namespace);
     options
         .output
         .print(&json!({"items": values}), || match values.as_slice() {
@@ -119,8 +127,9 @@ async fn print_namespace(
 }
 
 /// Says so if a rollout keeps published changes from applications, which then have other values than people see.
-async fn print_held_changes(nodes: &NodeConnection, namespace: &NamespacePath) {
-    let changes = match nodes.client.held_changes(namespace).await {
+fn print_withheld_changes(withheld: Result<usize, ClientError>, namespace: &NamespacePath) {
+    let count = optional::answer_or_warn("the changes that a rollout withholds", withheld);
+    let changes = match count.unwrap_or_default() {
         0 => return,
         1 => "1 published change".to_owned(),
         count => format!("{count} published changes"),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::audit::{AuditAction, AuditEventView};
 use confman_api::client::{AuditOrder, AuditQuery, ClientError};
+use confman_api::effective::EffectiveValueView;
 use confman_api::history::VersionView;
 use confman_api::ids::{NamespacePath, RequestId};
 use confman_api::listing::Page;
@@ -75,12 +76,9 @@ async fn print_versions(options: &Options, backend: &Backend, path: &str, has_di
         if let Ok(view) = Box::pin(EffectiveView::from_nodes(&nodes, location.namespace.clone())).await
             && let Some(inherited) = view.values.get(key).filter(|value| value.origin != view.path)
         {
-            return Err(FailureKind::NotFound.with_message(format!(
-                "{} is inherited from {}, which has its versions:\n  {KUBECTL_CONFMAN} history {}",
-                location.path(),
-                inherited.origin,
-                key_arguments(inherited.origin.as_str(), key)
-            )));
+            let advice = Box::pin(inherited_advice(&nodes, inherited)).await;
+            let message = format!("{} is inherited from {}, {advice}", location.path(), inherited.origin);
+            return Err(FailureKind::NotFound.with_message(message));
         }
         return Err(FailureKind::NotFound
             .with_message(format!("{} never had a value, or you may not read it", location.path())));
@@ -131,6 +129,20 @@ fn render_diff(version: &VersionView, versions: &[VersionView]) -> Option<String
 fn describe_edit(version: &VersionView, versions: &[VersionView]) -> Option<String> {
     let previous = versions.iter().find(|earlier| earlier.version + 1 == version.version)?;
     describe_first_changed_line(previous.value.as_ref()?.get(), version.value.as_ref()?.get())
+}
+
+/// Suggests the history of the ancestor's key only to those who may read it.
+async fn inherited_advice(nodes: &NodeConnection, inherited: &EffectiveValueView) -> String {
+    let (origin, key) = (&inherited.origin, &inherited.key);
+    if matches!(nodes.has_history(origin, key).await, Ok(true)) {
+        let arguments = key_arguments(origin.as_str(), key);
+        return format!("which has its versions:\n  {KUBECTL_CONFMAN} history {arguments}");
+    }
+    format!(
+        "where version {} was published at {}.\nTo see who set it and why, you need a role in {origin}: ask one of \
+         its admins",
+        inherited.version, inherited.published_at
+    )
 }
 
 fn namespace_advice(namespace: &NamespacePath) -> String {

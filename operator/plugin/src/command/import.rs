@@ -18,7 +18,7 @@ use confman_api::publish_request::PublishRequestView;
 use confman_api::rollout::RolloutChangeState;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::write::to_flat_text;
-use confman_formats::{Entry, ImportResult, find_credential};
+use confman_formats::{ImportResult, LiveValue, find_credential};
 use confman_translate::{changes, inheritance};
 use serde_json::json;
 
@@ -99,7 +99,8 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     let view = backend.read_to_change(&args.name, args.change_set.wait).await;
     let view = view.map_err(|mut failure| {
         if failure.kind == FailureKind::NotFound && backend.kubernetes().is_none() {
-            let advice = ".\nimport creates no namespace: an admin creates it with POST /api/v1/namespaces";
+            let advice =
+                ".\nimport creates no namespace: an admin creates it in the console, or with a ConfigNamespace";
             failure.message.push_str(advice);
         }
         failure
@@ -111,6 +112,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         Box::pin(edit.rebase(&view, &mut imported)).await?;
     }
     keep_skipped_keys(&view, &skipped, args.prune, &mut imported)?;
+    keep_live_types(&view, &mut imported);
     let Some(changes) = Box::pin(plan_changes(options, &backend, args, &view, &mut imported, adopted)).await? else {
         return Ok(());
     };
@@ -157,6 +159,18 @@ fn keep_skipped_keys(
 
     imported.skipped.extend(kept.into_iter().cloned());
     Ok(())
+}
+
+/// Gives imported text the type of the live value. The nodes check the result against the schemas.
+fn keep_live_types(view: &EffectiveView, imported: &mut ImportResult) {
+    let live_value = |key: &ConfigKey| {
+        let live = view.values.get(key)?;
+        Some(LiveValue {
+            value_type: live.value_type,
+            value: parse_live_value(live).ok().filter(|_| !live.sensitive),
+        })
+    };
+    print_messages(&imported.apply_known_types(live_value, |_, _| 0));
 }
 
 /// Returns whether the sources lack `key`, which is not so if it was only skipped.
@@ -245,11 +259,10 @@ async fn plan_changes(
     };
     let mut changes = Changes::new();
     for (key, entry) in &imported.entries {
-        // An unchanged key is left out, unless the request is scheduled or on standby, or the live value expires. It is
-        // then submitted with the live value, which keeps its type.
-        let same = live(key)?.filter(|live| is_unchanged(live, entry));
-        if same.is_none() || !view.own_value(key).is_some_and(|own| args.change_set.may_skip(own)) {
-            changes.insert(key.clone(), Some(same.unwrap_or_else(|| entry.value.clone())));
+        // An unchanged key is left out, unless the request is scheduled or on standby, or the live value expires.
+        let is_same = live(key)?.is_some_and(|live| live == entry.value);
+        if !is_same || !view.own_value(key).is_some_and(|own| args.change_set.may_skip(own)) {
+            changes.insert(key.clone(), Some(entry.value.clone()));
         }
     }
     let mut unchanged = imported.entries.len() - changes.len();
@@ -434,14 +447,6 @@ fn is_sensitive_or_credential(view: &EffectiveView, imported: &ImportResult, key
     view.values.get(key).is_some_and(|value| value.sensitive)
         || imported.entries.get(key).is_some_and(|it| it.is_credential)
         || live.is_some_and(|live| find_credential(key.as_str(), &to_flat_text(&live)).is_some())
-}
-
-/// Returns whether `entry` equals what exporting `live` to the same format would produce. This lets a key keep a type
-/// that the format cannot express.
-fn is_unchanged(live: &ConfigValue, entry: &Entry) -> bool {
-    let has_no_type = live.json_string().is_some() || !entry.format.is_typed();
-    let is_text = entry.value.value_type() == ValueType::String;
-    *live == entry.value || (is_text && has_no_type && to_flat_text(live) == to_flat_text(&entry.value))
 }
 
 #[cfg(test)]

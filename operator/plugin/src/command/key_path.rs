@@ -12,12 +12,11 @@ use confman_api::client::ClientError;
 use confman_api::ids::ConfigKey;
 use confman_api::listing::Paging;
 use confman_api::setting_name::{Naming, SettingName, to_shown};
-use confman_crds::ConfigNamespace;
 
 use crate::backend::{self, Backend, Target};
 use crate::change::view::EffectiveView;
 use crate::client::connection::{Connection, Options};
-use crate::client::location::{ConfigLocation, split_key_path};
+use crate::client::location::{ConfigLocation, read_candidates, split_key_path};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments, shell_quote};
@@ -46,6 +45,8 @@ impl KeyFlag {
 pub(super) enum Purpose {
     ReadValue,
     ReadHistory,
+    /// Reads the value in order to change it.
+    Edit,
     Put,
     Delete,
     Rollback,
@@ -54,7 +55,7 @@ pub(super) enum Purpose {
 
 impl Purpose {
     fn is_change(self) -> bool {
-        !matches!(self, Self::ReadValue | Self::ReadHistory)
+        !matches!(self, Self::ReadValue | Self::ReadHistory | Self::Edit)
     }
 
     /// Returns the command that takes `location` as it is, without looking it up.
@@ -62,7 +63,7 @@ impl Purpose {
         let key = location.key.as_ref()?;
         let arguments = key_arguments(location.namespace.as_str(), key);
         match self {
-            Self::ReadValue | Self::ReadHistory => None,
+            Self::ReadValue | Self::ReadHistory | Self::Edit => None,
             Self::Put => Some(format!("submit {arguments} VALUE")),
             Self::Delete => Some(format!("submit {arguments} --delete")),
             Self::Rollback => Some(format!("rollback {arguments} --to-version N")),
@@ -85,6 +86,8 @@ pub(super) async fn run<T>(
     // A manifest names a `ConfigNamespace`, which only Kubernetes knows.
     let mut backend = if purpose == Purpose::Render {
         Backend::Kubernetes(Box::new(Connection::open(options)?))
+    } else if matches!(purpose, Purpose::ReadValue | Purpose::ReadHistory) {
+        Box::pin(Backend::select_to_read(options, Some(text))).await?
     } else {
         Backend::select(options, Target::Location(text)).await?
     };
@@ -215,7 +218,8 @@ impl Lookup {
     async fn open(backend: &Backend, paths: &[String], purpose: Purpose) -> Result<Self, Failure> {
         let mut locations = Vec::new();
         let nodes = if let Some(connection) = backend.kubernetes() {
-            let objects = connection.list::<ConfigNamespace>().await?;
+            // The paths differ only in where the key begins.
+            let objects = Box::pin(read_candidates(connection, paths.first().map_or("/", String::as_str))).await?;
             for path in paths {
                 locations.push(ConfigLocation::resolve(&objects, path)?);
             }
@@ -304,7 +308,7 @@ impl Lookup {
         {
             lines.push(spelling_hint(&view, key));
         }
-        if self.purpose == Purpose::ReadValue {
+        if matches!(self.purpose, Purpose::ReadValue | Purpose::Edit) {
             lines.push(format!("\n`{KUBECTL_CONFMAN} tree {namespace}` shows what there is"));
         }
         if let Some(command) = self.purpose.exact_command(location) {

@@ -81,7 +81,7 @@ pub(crate) async fn run(connection: &Connection, args: &Offboard) -> Result<(), 
     }
 
     checks::require_settled(&team, &state)?;
-    let readers = Box::pin(observe::http_readers(&nodes, &team)).await;
+    let readers = Box::pin(observe::http_readers(&nodes, &team)).await?;
     if writes {
         checks::require_no_readers(&team, &state, &readers)?;
     }

@@ -156,15 +156,14 @@ fn choose_deploys(connection: &Connection, config_maps: &[String]) -> Result<boo
 /// Replaces the advice of an RBAC refusal with who should run the command. Onboarding needs much more than the one
 /// missing permission, unless it only adds a reader.
 fn name_required_user(args: &Onboard, failure: Failure) -> Failure {
-    match failure.message.split_once('\n') {
+    match failure.advice() {
         Some(_) if failure.is_forbidden() && args.approve => failure.kind.with_message(format!(
             "{}\nA root admin who is also a Kubernetes admin gives you what you need in the team's namespace by \
              running this with --apply",
             failure.message
         )),
-        Some((refusal, _)) if failure.is_forbidden() && !args.reader => failure.kind.with_message(format!(
-            "{refusal}\nAsk a root admin of the ConfmanCluster who is also a Kubernetes cluster admin to run this"
-        )),
+        Some(_) if failure.is_forbidden() && !args.reader => failure
+            .with_advice("Ask a root admin of the ConfmanCluster who is also a Kubernetes cluster admin to run this"),
         Some(_) | None => failure,
     }
 }

@@ -1,11 +1,13 @@
 //! `promote`: takes values, or one request's change, from one namespace to another, in the same context or in two.
 
+mod patch;
 mod request;
 mod selection;
 mod values;
 
 use confman_api::ids::ConfigKey;
 use confman_translate::changes::render_between;
+use futures::future::join;
 use serde_json::Value;
 
 use self::selection::{Selection, Sides};
@@ -68,21 +70,16 @@ pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure
 
 async fn promote(options: &Options, args: &Promote, editor: &mut Editor) -> Result<(), Failure> {
     let sides = Box::pin(read_sides(options, args)).await?;
-    let selection = match &args.request {
-        Some(name) => {
-            Box::pin(request::select(
-                &sides,
-                name,
-                &args.keys,
-                args.resolve.then_some(editor),
-                args.credentials,
-            ))
-            .await?
-        }
-        None => Box::pin(values::select(&sides, &args.keys, &args.change_set)).await?,
-    };
-
     let (context, to, wait) = (&sides.to_context, &sides.to, args.change_set.wait);
+    let list_sets = Box::pin(async {
+        match context.backend.kubernetes() {
+            Some(connection) => to.config_sets(connection).await,
+            None => Vec::new(),
+        }
+    });
+    let (selection, sets) = join(Box::pin(select(&sides, args, editor)), list_sets).await;
+    let selection = selection?;
+
     let target = sanitize(&context.label(to));
     if selection.changes.is_empty() {
         print_notice(&format!("nothing to promote to {target}"));
@@ -91,6 +88,8 @@ async fn promote(options: &Options, args: &Promote, editor: &mut Editor) -> Resu
         }
         return Ok(());
     }
+
+    patch::refuse_drift(options.output, &sets, &selection.changes)?;
 
     let mut request_args = args.change_set.to_request_args(None);
     let given = request_args.reason.take();
@@ -122,11 +121,23 @@ async fn promote(options: &Options, args: &Promote, editor: &mut Editor) -> Resu
         .await
 }
 
+async fn select(sides: &Sides, args: &Promote, editor: &mut Editor) -> Result<Selection, Failure> {
+    let Some(name) = &args.request else {
+        return Box::pin(values::select(sides, &args.keys, &args.change_set)).await;
+    };
+    let editor = args.resolve.then_some(editor);
+    Box::pin(request::select(sides, name, &args.keys, editor, args.credentials)).await
+}
+
 async fn read_sides(options: &Options, args: &Promote) -> Result<Sides, Failure> {
     let to_name = args.to.as_ref().unwrap_or(&args.from);
     let [from_context, to_context] = args.contexts.open(options, &args.from, to_name).await?;
-    let from = from_context.read(&args.from).await?;
-    let to = to_context.read(to_name).await?;
+    let (from, to) = join(
+        Box::pin(from_context.read(&args.from)),
+        Box::pin(to_context.read(to_name)),
+    )
+    .await;
+    let (from, to) = (from?, to?);
     let crosses_clusters = args.contexts.is_given() && !from.is_in_cluster_of(&to);
     Ok(Sides {
         from_context,

@@ -37,6 +37,9 @@ pub(crate) async fn run(options: &Options, args: &Readers) -> Result<(), Failure
         [] => format!("The nodes have seen no read of {path} {none}.\n"),
         _ => format_table(&readers),
     })?;
+    if !options.output.is_machine_readable() {
+        print_notice("note: pods that mount a projected ConfigMap do not read from the nodes, so they are not listed");
+    }
     if readers.truncated {
         print_notice(&format!(
             "warning: there are {} readers; only the latest reads are listed",

@@ -133,16 +133,24 @@ async fn advance_or_report(
 /// Takes steps until the namespace is done or needs another person.
 async fn advance(recovery: &mut Recovery, listed: &ConfigNamespace, phase: Phase) -> Result<Step, Failure> {
     let team = recovery.connect_to(listed);
+    let is_preview = !recovery.args.apply && !recovery.args.approve;
     let mut waiting_since = Instant::now();
     loop {
-        let object = Box::new(team.get_config_namespace(&listed.name_any()).await?);
+        let is_list_current = std::mem::take(&mut recovery.is_list_current);
+        let object = Box::new(if is_list_current {
+            listed.clone()
+        } else {
+            team.get::<ConfigNamespace>(&listed.name_any()).await?
+        });
         let step = match phase {
             Phase::Keep { awaits_ancestor } => Box::pin(keep(recovery, &team, &object, awaits_ancestor)).await?,
             Phase::GoBack => Box::pin(go_back::step(recovery, &team, &object)).await?,
         };
+        recovery.is_list_current = is_list_current && (is_preview || step == Step::Done);
+
         match &step {
             Step::Acted => waiting_since = Instant::now(),
-            Step::Wait(why) if !recovery.args.apply && !recovery.args.approve => {
+            Step::Wait(why) if is_preview => {
                 recovery.say(&object, why)?;
                 return Ok(Step::Postponed);
             }

@@ -85,7 +85,7 @@ pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure>
 fn print_manifest(options: &Options, manifest: &impl Serialize) -> Result<(), Failure> {
     match options.output {
         Format::Json => Format::Json.print(manifest, String::new),
-        Format::Table | Format::Wide | Format::Markdown | Format::Github | Format::Yaml => {
+        Format::Table | Format::Wide | Format::Markdown | Format::Github | Format::Csv | Format::Yaml => {
             write_raw(to_yaml_file(manifest)?.as_bytes())
         }
     }

@@ -7,7 +7,6 @@ use confman_api::ids::{NamespacePath, RequestId, Timestamp};
 use confman_api::internal::Rejection;
 use confman_api::publish_request::PublishRequestView;
 use kube::ResourceExt as _;
-use tokio::time::timeout;
 
 use super::submit::ChangeSetArgs;
 use crate::backend::lookup::FoundRequest;
@@ -21,11 +20,11 @@ use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
+use crate::optional;
 use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments, with_namespace};
 use crate::output::{print_notice, warnings};
-use crate::request::carriers;
 use crate::request::difference::RequestDiff;
-use crate::request::waiting::LOOKUP_TIMEOUT;
+use crate::request::{carriers, on_nodes};
 
 /// Arguments of `revert`.
 #[derive(Clone, Debug, clap::Args)]
@@ -123,9 +122,11 @@ async fn submit_revert(
     backend.submit(options, &proposal, &request_args, wait).await
 }
 
-/// Names the copies of request `id` that a revert in `namespace` does not reach. It is only advice, so errors are ignored.
+/// Names the copies of request `id` that a revert in `namespace` does not reach. An error is only a warning.
 async fn print_copies(nodes: &NodeConnection, id: &RequestId, namespace: &NamespacePath) {
-    if let Ok(Ok(Some(request))) = timeout(LOOKUP_TIMEOUT, Box::pin(nodes.client.get_publish_request(id))).await {
+    let missing = "copies of the change in other namespaces";
+    let read = Box::pin(on_nodes::read_request(missing, nodes, id.as_str()));
+    if let Some(request) = optional::in_time(missing, read).await {
         let mut copies = carriers::of_request(&request).to_vec();
         copies.retain(|carrier| carrier.namespace != *namespace);
         carriers::print(nodes, &copies);

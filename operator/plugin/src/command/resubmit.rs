@@ -5,7 +5,8 @@ use std::ops::ControlFlow;
 use confman_api::ids::ConfigKey;
 use confman_api::internal::RequestState;
 use confman_api::publish_request::PublishRequestView;
-use confman_crds::{ConfigSet, RESUBMIT_ANNOTATION};
+use confman_crds::{ConfigSet, PublishRequest, RESUBMIT_ANNOTATION};
+use futures::future::join;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
@@ -17,6 +18,7 @@ use crate::change::view::EffectiveView;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::optional::{answer_or_warn, or_warn};
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::request::outcome::{self, TimeoutArgs, WaitStep};
@@ -44,10 +46,16 @@ pub(crate) async fn run(options: &Options, args: &Resubmit) -> Result<(), Failur
 
 /// Returns the name of the `ConfigSet` that is called `name`, or whose present spec is in the request `name`.
 async fn find_config_set(connection: &Connection, name: &str) -> Result<Option<String>, Failure> {
-    if connection.find::<ConfigSet>(name).await?.is_some() {
+    // The request is read early only to save a round trip.
+    let (set, _) = join(
+        Box::pin(connection.find::<ConfigSet>(name)),
+        Box::pin(connection.recall_json::<PublishRequest>(name)),
+    )
+    .await;
+    if set?.is_some() {
         return Ok(Some(name.to_owned()));
     }
-    let request = match connection.get_request(name).await {
+    let request = match connection.recall_request(name).await {
         Err(failure) if failure.kind == FailureKind::NotFound => return Ok(None),
         found => found?,
     };
@@ -69,7 +77,7 @@ async fn resubmit_request(options: &Options, name: &str) -> Result<(), Failure> 
     };
     let request = http_api::get_request(&nodes, id.as_str()).await?;
     if request.undone.is_some() {
-        return Box::pin(amend::run(options, &Amend::unedited(name))).await;
+        return Box::pin(amend::revise(options, &Amend::unedited(name), &nodes, &request)).await;
     }
     let way_out = if request.state == RequestState::Published {
         let path = shell_quote(request.namespace.as_str());
@@ -123,8 +131,9 @@ async fn find_last_request(connection: &Connection, name: &str) -> Option<(NodeC
     let status = set
         .status
         .filter(|it| it.observed_generation >= set.metadata.generation)?;
-    let (nodes, id) = connect_to_request(&connection.options, &status.request?).await.ok()?;
-    let request = nodes.client.get_publish_request(&id).await.ok()??;
+    let what = "the checks for erased values and for changes from elsewhere";
+    let (nodes, id) = or_warn(what, connect_to_request(&connection.options, &status.request?).await)?;
+    let request = answer_or_warn(what, nodes.client.get_publish_request(&id).await)??;
     Some((nodes, request))
 }
 

@@ -11,11 +11,12 @@ use serde_json::json;
 use super::batch::{Batch, Selection};
 use crate::backend::Backend;
 use crate::backend::lookup::FoundRequest;
-use crate::client::connection::{Connection, Options};
+use crate::client::connection::{Connection, Options, with_nodes_only_advice};
 use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::governance::{
-    self, GovernanceDiff, GovernanceState, Governed, GovernedRef, nothing_pending_error, pending_loosenings,
+    self, GovernanceDiff, GovernanceState, Governed, GovernedRef, PendingLoosening, nothing_pending_error,
+    pending_loosenings,
 };
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::{Format, write};
@@ -23,7 +24,7 @@ use crate::request::details::{self, Comments};
 use crate::request::erasure::{self, Plan};
 use crate::request::inbox::Inbox;
 use crate::request::view::{self, RequestView};
-use crate::request::{format_fields, is_final, unknown, verify_digest};
+use crate::request::{format_fields, is_final, subtree, unknown, verify_digest};
 use crate::review_object;
 
 /// Arguments of `review`.
@@ -44,7 +45,14 @@ pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure>
     let backend = Backend::for_request(options, name).await?;
     match (name, &backend) {
         (Some(name), _) => Box::pin(show(options, &backend, name)).await,
-        (None, Backend::Kubernetes(connection)) => Box::pin(list_objects(connection, args)).await,
+        (None, Backend::Kubernetes(connection)) => match Box::pin(list_objects(connection, args)).await {
+            // Someone with only a Confman role may not list objects, but the nodes know their requests too.
+            Err(failure) if failure.is_forbidden() && options.confman.is_some() => {
+                let nodes = backend.nodes(None).await?;
+                Box::pin(list_on_nodes(options.output, &nodes, args)).await
+            }
+            listed => listed.map_err(with_nodes_only_advice),
+        },
         (None, Backend::Direct(nodes)) => Box::pin(list_on_nodes(options.output, nodes, args)).await,
     }
 }
@@ -85,7 +93,11 @@ async fn show_batch(options: &Options, args: &Review) -> Result<(), Failure> {
     batch.report.check()
 }
 
-async fn list_objects(connection: &Connection, args: &Review) -> Result<(), Failure> {
+/// Returns the open requests, oldest first, and the pending governance changes.
+async fn find_objects(
+    connection: &Connection,
+    args: &Review,
+) -> Result<(Vec<PublishRequest>, Vec<PendingLoosening>), Failure> {
     let mut inbox = if args.all {
         None
     } else {
@@ -99,7 +111,13 @@ async fn list_objects(connection: &Connection, args: &Review) -> Result<(), Fail
     requests.sort_by_key(|request| request.creation_timestamp().map(|created| created.0));
     let mut governance = pending_loosenings::<ConfmanCluster>(connection, inbox.as_mut()).await?;
     governance.extend(pending_loosenings::<ConfigNamespace>(connection, inbox.as_mut()).await?);
-    let without_object = Box::pin(review_object::find_open_without(connection, !args.all)).await;
+    Ok((requests, governance))
+}
+
+async fn list_objects(connection: &Connection, args: &Review) -> Result<(), Failure> {
+    let on_nodes = async { Ok::<_, Failure>(review_object::find_open_without(connection, !args.all).await) };
+    let ((requests, governance), without_object) =
+        tokio::try_join!(Box::pin(find_objects(connection, args)), Box::pin(on_nodes))?;
     let data = json!({"items": requests, "governance": governance, "withoutObject": without_object});
     connection.print(&data, || {
         let mut parts = vec![governance::format_table(&governance)];
@@ -140,6 +158,7 @@ async fn show_response(options: &Options, nodes: &NodeConnection, request: &Publ
             Err(failure) => write(&format_fields([("No plan", failure.message)]))?,
         }
     }
+    Box::pin(subtree::print(options, nodes, request)).await?;
     details::print(nodes, request, Comments::All).await
 }
 

@@ -10,6 +10,7 @@ use crate::change::value::RequestArgs;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::failure::Failure;
+use crate::optional::{answer_or_warn, or_warn};
 use crate::output::print_notice;
 use crate::request::colorize_diff;
 use crate::request::difference::RequestDiff;
@@ -37,27 +38,29 @@ pub(crate) async fn run(options: &Options, args: &Rollback) -> Result<(), Failur
     let submit = async |backend: &Backend, path: &str| -> Result<(), Failure> {
         let location = backend.locate(Some(path)).await?;
         let proposal = Proposal::Rollback(&location, args.to_version.into());
+        if let (Some(connection), Some(cluster)) = (backend.kubernetes(), location.cluster()) {
+            connection.check_version(cluster).await?;
+        }
         if !options.output.is_machine_readable()
             && let Some(diff) = Box::pin(preview(backend, &location, &proposal, &args.request)).await
         {
             print_notice(colorize_diff(&diff.text).trim_end());
-        } else if let (Some(connection), Some(cluster)) = (backend.kubernetes(), location.cluster()) {
-            connection.check_version(cluster).await?;
         }
         backend.submit(options, &proposal, &args.request, args.wait).await
     };
     Box::pin(key_path::run(options, &text, Purpose::Rollback, submit)).await
 }
 
-/// Errors are left to the submission, which can work without access to the nodes.
+/// Refusals are left to the submission, which can work without access to the nodes.
 async fn preview(
     backend: &Backend,
     location: &ConfigLocation,
     proposal: &Proposal<'_>,
     args: &RequestArgs,
 ) -> Option<RequestDiff> {
-    let nodes = backend.nodes(Some(location)).await.ok()?;
+    let what = "the diff";
+    let nodes = or_warn(what, backend.nodes(Some(location)).await)?;
     let body = proposal.to_dry_run_body(args).ok()?;
-    let plan = nodes.client.plan_change_set(&body).await.ok()?;
+    let plan = answer_or_warn(what, nodes.client.plan_change_set(&body).await)?;
     Some(RequestDiff::from_response(&plan))
 }

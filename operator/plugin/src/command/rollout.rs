@@ -12,17 +12,19 @@ use confman_api::rollout::{RolloutAction, RolloutChangeView, RolloutDecisionBody
 use jiff::Timestamp;
 
 use self::report::{Report, request_argument};
+use crate::backend::{Backend, Target};
+use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::deploys;
+use crate::optional::or_warn;
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::request::carriers;
 use crate::request::outcome::parse_duration;
 use crate::text::{comma_separated, sanitize};
-use crate::{backend, candidates};
 
 /// The subcommands of `rollout`.
 #[derive(Clone, Debug, clap::Subcommand)]
@@ -154,7 +156,8 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
         | Rollout::Abort(decision) => Some(decision.name.as_str()),
     };
 
-    let (nodes, location) = Box::pin(backend::connect_to_location(options, name)).await?;
+    let backend = Box::pin(Backend::select(options, name.map_or(Target::Any, Target::Location))).await?;
+    let (nodes, location) = Box::pin(backend.connect(name)).await?;
     let path = location.as_namespace()?;
     if let (Rollout::Status(_), Some(name)) = (command, object_name(&location))
         && let Some(text) = Box::pin(describe_deploys(options, name)).await
@@ -203,7 +206,7 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
 /// Returns `None` also if the object cannot be read, so that the rollout is still shown.
 async fn describe_deploys(options: &Options, name: &str) -> Option<String> {
     let connection = Connection::open(options).ok()?;
-    let object = connection.get_config_namespace(name).await.ok()?;
+    let object = or_warn("the deploys", connection.get_config_namespace(name).await)?;
     deploys::render(deploys::of(&object))
 }
 

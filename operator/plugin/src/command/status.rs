@@ -7,6 +7,7 @@
 mod direct;
 mod health;
 mod now;
+mod rollouts;
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,6 @@ use confman_api::delivery::{NowItem, NowKind};
 use confman_api::ids::NamespacePath;
 use confman_api::publish_request::PublishRequestItem;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
-use futures::future::join_all;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
@@ -33,15 +33,16 @@ use crate::failure::{Failure, FailureKind};
 use crate::health::{Check, backups, node};
 use crate::objects::held::{self, Hold};
 use crate::objects::{conditions, deploys, ownership};
+use crate::optional::or_warn;
 use crate::output::log_time;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
 use crate::request::standby::approved_name;
 use crate::request::view::{format_object_table, format_response_table};
 use crate::request::{format_target, is_final, is_lost, waiting};
-use crate::review_object;
 use crate::standby::{self, Standby};
 use crate::text::{format_bytes, sanitize};
+use crate::{concurrent, review_object};
 
 const NODE_HEADINGS: [&str; 5] = ["NODE", "ROLE", "LAG", "DISK FREE", "VERSION"];
 
@@ -64,6 +65,9 @@ struct ChangeReport {
     now: Vec<NowItem>,
     /// What each published change waits for.
     waiting: Vec<String>,
+    /// The names of the changes whose wait the nodes have explained.
+    #[serde(skip)]
+    explained: BTreeSet<String>,
     /// When each temporary change ends.
     expiring: Vec<String>,
     standby: Vec<Standby>,
@@ -81,6 +85,8 @@ struct ClusterReport {
     note: Option<String>,
     /// On the operator, the certificates and the backups.
     checks: Vec<Check>,
+    #[serde(skip)]
+    is_reached: bool,
 }
 
 pub(crate) async fn run(options: &Options) -> Result<(), Failure> {
@@ -91,22 +97,24 @@ pub(crate) async fn run(options: &Options) -> Result<(), Failure> {
 }
 
 async fn run_in_kubernetes(connection: &Connection) -> Result<(), Failure> {
-    let namespaces = connection.list::<ConfigNamespace>().await?;
-    let objects = if connection.options.confman.is_some() {
-        vec![connection.find_cluster(None).await?]
-    } else {
-        let mut here = connection.list::<ConfmanCluster>().await?;
-        here.extend(connection.fetch_external_clusters(&namespaces).await);
-        here
-    };
+    let (namespaces, objects, listed) = tokio::join!(
+        Box::pin(connection.list::<ConfigNamespace>()),
+        Box::pin(list_clusters(connection)),
+        Box::pin(connection.list_active_requests()),
+    );
+    let (namespaces, mut objects) = (namespaces?, objects?);
+    if connection.options.confman.is_none() {
+        objects.extend(connection.fetch_external_clusters(&namespaces).await);
+    }
     // A cluster that is too old is shown as its objects describe it, and then fails the command.
     let version_check = objects.iter().try_for_each(version::check_object);
-    let mut clusters = Vec::new();
-    for object in objects {
-        clusters.push(Box::pin(fetch_cluster_report(connection, object)).await);
-    }
-    let listed = connection.list_active_requests().await;
     let mut open_requests = listed.map_err(|failure| version_check.clone().err().unwrap_or(failure))?;
+
+    let known: Vec<_> = objects.iter().collect();
+    let (clusters, held) = tokio::join!(
+        concurrent::all(objects.iter().map(|it| fetch_cluster_report(connection, it.clone()))),
+        Box::pin(held::list(connection, &known)),
+    );
     let changes = Box::pin(collect_changes(connection, &clusters, &namespaces, &open_requests)).await;
     // `collect_changes` needs the published requests too, so they are dropped only now. Approved standby changes, which
     // `approved_name` recognizes, have their own list.
@@ -118,8 +126,6 @@ async fn run_in_kubernetes(connection: &Connection) -> Result<(), Failure> {
             connection.other_namespaces_hint().await
         )));
     }
-    let known: Vec<_> = clusters.iter().map(|cluster| &cluster.object).collect();
-    let held = Box::pin(held::list(connection, &known)).await;
     let status = StatusReport {
         clusters,
         namespaces,
@@ -131,6 +137,14 @@ async fn run_in_kubernetes(connection: &Connection) -> Result<(), Failure> {
     version_check
 }
 
+/// Returns the cluster that `--confman` names, or else those of this Kubernetes namespace.
+async fn list_clusters(connection: &Connection) -> Result<Vec<ConfmanCluster>, Failure> {
+    if connection.options.confman.is_some() {
+        return Ok(vec![connection.find_cluster(None).await?]);
+    }
+    connection.list::<ConfmanCluster>().await
+}
+
 /// Asks the nodes that answer, and takes the rest from the objects.
 async fn collect_changes(
     connection: &Connection,
@@ -139,37 +153,19 @@ async fn collect_changes(
     requests: &[PublishRequest],
 ) -> ChangeReport {
     let mut report = ChangeReport::default();
-    for ClusterReport {
-        object, nodes: health, ..
-    } in clusters
-    {
-        let Ok(nodes) = Box::pin(NodeConnection::for_cluster(connection, object, None)).await else {
-            continue;
-        };
-        let Ok(listed) = Box::pin(standby::list_with_details(&nodes, None)).await else {
-            continue;
-        };
-
-        report.now.extend(Box::pin(now::fetch(&nodes, health.is_some())).await);
-        let mut without_object = Box::pin(review_object::list_open_without(&nodes, false)).await;
-        without_object.retain(|request| listed.iter().all(|it| it.id != request.id));
-        report.without_object.extend(without_object);
-        report.standby.extend(listed);
-
-        let own = namespaces.iter().filter(|it| refers_to(it, object));
-        let paths: Vec<_> = own.filter_map(|it| NamespacePath::parse(&it.spec.path).ok()).collect();
-        let waits = join_all(paths.iter().map(|path| waiting::for_readers(&nodes, path, None))).await;
-        // Namespaces that inherit one rollout report the same changes.
-        report
-            .waiting
-            .extend(waits.into_iter().flatten().collect::<BTreeSet<_>>());
+    // The note of any other cluster says that it was not reached.
+    let reached = clusters.iter().filter(|cluster| cluster.is_reached);
+    for found in concurrent::all(reached.map(|cluster| fetch_changes(connection, cluster, namespaces))).await {
+        report.now.extend(found.now);
+        report.waiting.extend(found.waiting);
+        report.explained.extend(found.explained);
+        report.standby.extend(found.standby);
+        report.without_object.extend(found.without_object);
     }
 
-    for namespace in namespaces {
-        // The objects' status fills in for the requests that the nodes have not explained.
-        let waits = waiting::for_namespace(namespace, requests, &report.waiting);
-        report.waiting.extend(waits);
-    }
+    // The objects' status fills in for the requests that the nodes have not explained.
+    let queued = waiting::for_queued(namespaces, requests, &report.explained);
+    report.waiting.extend(queued);
 
     for request in requests {
         if let Some(end) = crate::request::outcome::expires_at(request).filter(|end| *end > publishing::now()) {
@@ -187,17 +183,54 @@ async fn collect_changes(
     report
 }
 
+/// Returns the changes that the nodes of `cluster` know.
+async fn fetch_changes(
+    connection: &Connection,
+    cluster: &ClusterReport,
+    namespaces: &[ConfigNamespace],
+) -> ChangeReport {
+    let nodes = Box::pin(NodeConnection::for_cluster(connection, &cluster.object, None)).await;
+    let Some(nodes) = or_warn("rollouts and standby changes", nodes) else {
+        return ChangeReport::default();
+    };
+    let own = namespaces.iter().filter(|it| refers_to(it, &cluster.object));
+    let paths: Vec<_> = own.filter_map(|it| NamespacePath::parse(&it.spec.path).ok()).collect();
+    let unsettled = async {
+        let view = now::fetch(&nodes, cluster.nodes.is_some()).await;
+        let waiting = rollouts::fetch_notes(&nodes, &paths, view.as_ref()).await;
+        (view, waiting)
+    };
+    let ((view, waiting), listed, mut without_object) = tokio::join!(
+        Box::pin(unsettled),
+        Box::pin(standby::list_with_details(&nodes, None)),
+        Box::pin(review_object::list_open_without(&nodes, false)),
+    );
+
+    let listed = or_warn("standby changes", listed).unwrap_or_default();
+    without_object.retain(|request| listed.iter().all(|it| it.id != request.id));
+    ChangeReport {
+        now: view.map_or_default(|view| view.items),
+        explained: waiting.iter().map(|note| note.change.clone()).collect(),
+        waiting: waiting.into_iter().map(|note| note.text).collect(),
+        standby: listed,
+        without_object,
+        ..ChangeReport::default()
+    }
+}
+
 async fn fetch_cluster_report(connection: &Connection, object: ConfmanCluster) -> ClusterReport {
     let root = ConfigLocation {
         namespace: NamespacePath::root(),
         key: None,
         object: None,
     };
-    let (status, mut checks) = match NodeConnection::for_cluster(connection, &object, Some(&root)).await {
+    let nodes = NodeConnection::for_cluster(connection, &object, Some(&root)).await;
+    let is_reached = nodes.is_ok();
+    let (status, mut checks) = match nodes {
         Ok(nodes) => {
-            let (status, probe) = (
-                query_node_status(&nodes).await,
-                nodes.client.check_readiness(false).await,
+            let (status, probe) = tokio::join!(
+                Box::pin(query_node_status(&nodes)),
+                Box::pin(nodes.client.check_readiness(false)),
             );
             let checks = probe.map_or_else(
                 |_| vec![node::unanswered()],
@@ -221,6 +254,7 @@ async fn fetch_cluster_report(connection: &Connection, object: ConfmanCluster) -
         note: status.as_ref().err().cloned(),
         nodes: status.ok(),
         checks,
+        is_reached,
     }
 }
 
@@ -486,6 +520,7 @@ mod tests {
                 nodes: Some(serde_json::from_value(nodes).expect("a status")),
                 note: None,
                 checks: Vec::new(),
+                is_reached: true,
             }],
             namespaces: vec![namespace, loosened],
             open_requests: vec![request],

@@ -4,7 +4,6 @@ use confman_api::digest::Digest;
 use confman_api::effective::EffectiveValueView;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::value::ConfigValue;
-use confman_crds::ConfigNamespace;
 use serde_json::Value;
 
 use super::key_path::{self, KeyFlag, Purpose};
@@ -15,7 +14,7 @@ use crate::change::proposal::Proposal;
 use crate::change::publishing::PublishingFlags;
 use crate::change::value::{ChangeArgs, RequestArgs, object_name_and_key};
 use crate::client::connection::{Connection, Options};
-use crate::client::location::ConfigLocation;
+use crate::client::location::{ConfigLocation, read_candidates};
 use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::output::{print_notice, warnings};
@@ -151,7 +150,7 @@ async fn locate(backend: &Backend, key: &str, args: &Submit) -> Result<ConfigLoc
         && key.contains('/')
         && let Some(connection) = backend.kubernetes()
     {
-        let namespaces = connection.list::<ConfigNamespace>().await?;
+        let namespaces = Box::pin(read_candidates(connection, key)).await?;
         return ConfigLocation::resolve(&namespaces, key).map_err(kubernetes::not_found_as_rejected);
     }
     backend.locate(Some(key)).await

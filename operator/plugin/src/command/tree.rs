@@ -30,12 +30,9 @@ pub(crate) async fn run(options: &Options, args: &Tree) -> Result<(), Failure> {
         prefix: None,
         recursive: true,
     };
-    let keys = collect_pages(async |paging| nodes.client.list_keys(&root, &below, &paging).await)
-        .await
-        .map_err(failed)?;
-    let namespaces = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await)
-        .await
-        .map_err(failed)?;
+    let keys = collect_pages(async |paging| nodes.client.list_keys(&root, &below, &paging).await);
+    let namespaces = nodes.list_namespaces_within(&root);
+    let (keys, namespaces) = tokio::try_join!(Box::pin(keys), Box::pin(namespaces)).map_err(failed)?;
     let paths = namespaces.iter().map(|namespace| &namespace.path);
     let paths: Vec<_> = paths.filter(|path| **path == root || path.is_below(&root)).collect();
     let mut branches: BTreeMap<String, Vec<&KeyView>> =
@@ -49,17 +46,26 @@ pub(crate) async fn run(options: &Options, args: &Tree) -> Result<(), Failure> {
 
 /// Renders the tree below namespace `root`: its keys first, then its child namespaces.
 fn render_tree(root: &str, branches: &BTreeMap<String, Vec<&KeyView>>) -> String {
+    let mut children = BTreeMap::<&str, Vec<&str>>::new();
+    for path in branches.keys() {
+        if let Some(parent) = nearest_ancestor(path, branches) {
+            children.entry(parent).or_default().push(path);
+        }
+    }
     let mut text = format!("{BOLD}{root}{BOLD:#}\n");
-    render_subtree(root, "", branches, &mut text);
+    render_subtree(root, "", branches, &children, &mut text);
     text
 }
 
-fn render_subtree(path: &str, indent: &str, branches: &BTreeMap<String, Vec<&KeyView>>, text: &mut String) {
+fn render_subtree(
+    path: &str,
+    indent: &str,
+    branches: &BTreeMap<String, Vec<&KeyView>>,
+    children_by_parent: &BTreeMap<&str, Vec<&str>>,
+    text: &mut String,
+) {
     let keys = branches.get(path).map_or_default(Vec::as_slice);
-    let children: Vec<_> = branches
-        .keys()
-        .filter(|child| nearest_ancestor(child, branches) == Some(path))
-        .collect();
+    let children = children_by_parent.get(path).map_or_default(Vec::as_slice);
     let count = keys.len() + children.len();
     let width = keys.iter().map(|key| key.key.shown().len()).max().unwrap_or_default();
     let connector = |index: usize| if index + 1 == count { "└── " } else { "├── " };
@@ -73,28 +79,19 @@ fn render_subtree(path: &str, indent: &str, branches: &BTreeMap<String, Vec<&Key
             key.key.shown()
         );
     }
-    for (index, child) in (keys.len()..).zip(children) {
+    for (index, &child) in (keys.len()..).zip(children) {
         let name = child.strip_prefix(path).unwrap_or(child).trim_start_matches('/');
         let _ = writeln!(text, "{indent}{}{BOLD}{name}/{BOLD:#}", connector(index));
         let deeper = if index + 1 == count { "    " } else { "│   " };
-        render_subtree(child, &format!("{indent}{deeper}"), branches, text);
+        render_subtree(child, &format!("{indent}{deeper}"), branches, children_by_parent, text);
     }
 }
 
 /// Returns the nearest ancestor of `path` that is in `branches`.
-fn nearest_ancestor<'a>(path: &str, branches: &'a BTreeMap<String, Vec<&KeyView>>) -> Option<&'a str> {
-    let above = |candidate: &&String| {
-        let candidate = candidate.trim_end_matches('/');
-        path != "/"
-            && path
-                .strip_prefix(candidate)
-                .is_some_and(|rest| rest.len() > 1 && rest.starts_with('/'))
-    };
-    branches
-        .keys()
-        .filter(above)
-        .max_by_key(|candidate| candidate.len())
-        .map(String::as_str)
+fn nearest_ancestor<'a>(path: &'a str, branches: &BTreeMap<String, Vec<&KeyView>>) -> Option<&'a str> {
+    // The first slash stands for the root, which keeps it.
+    let mut ancestors = path.rmatch_indices('/').map(|(end, _)| &path[..end.max(1)]);
+    ancestors.find(|ancestor| *ancestor != path && branches.contains_key(*ancestor))
 }
 
 #[cfg(test)]

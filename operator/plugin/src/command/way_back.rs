@@ -4,11 +4,8 @@
 //! A way back is an action that takes a published change back: `undo`, `deactivate`, aborting its rollout, or `revert`.
 //! The nodes list those that are open to the caller, quickest first. The undo itself is left to `decide`.
 
-use std::time::Duration;
-
 use confman_api::delivery::{ActionKind, ActionView};
 use confman_api::publish_request::PublishRequestView;
-use tokio::time::timeout;
 
 use super::decide::{self, DecisionInput};
 use crate::backend::lookup::connect_to_request;
@@ -16,11 +13,12 @@ use crate::backend::{self, Target, http_api, kubernetes};
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
+use crate::optional;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::{actions, print_notice};
 
-/// An undo through Kubernetes works without access to the nodes, so it does not wait long for their advice.
-const ADVICE_TIMEOUT: Duration = Duration::from_secs(5);
+/// An undo through Kubernetes works without access to the nodes, and so without their advice.
+const WAYS_BACK: &str = "the other ways back";
 
 pub(super) async fn undo(options: &Options, input: DecisionInput<'_>) -> Result<(), Failure> {
     let Some(name) = input.name else {
@@ -29,7 +27,7 @@ pub(super) async fn undo(options: &Options, input: DecisionInput<'_>) -> Result<
     // Decide once whether to use Kubernetes, so that an API server that is down causes only one timeout.
     let mut options = options.clone();
     options.no_kubernetes = backend::is_direct_mode(&options, Target::Request(name)).await;
-    if let Ok(Some(request)) = timeout(ADVICE_TIMEOUT, Box::pin(find_with_actions(&options, name))).await {
+    if let Some(request) = optional::in_time(WAYS_BACK, Box::pin(find_with_actions(&options, name))).await {
         advise(&options, name, &request, input.prompt)?;
     }
     Box::pin(decide::run(&options, input)).await
@@ -45,10 +43,20 @@ fn suggest_activity(failure: Failure) -> Failure {
     ))
 }
 
-/// Returns the request if the nodes say what the person who would undo it can do. Errors are left to the undo itself.
+/// Returns the request if the nodes say what the person who would undo it can do. The undo itself reports a request
+/// that it cannot find either.
 async fn find_with_actions(options: &Options, name: &str) -> Option<PublishRequestView> {
-    let (nodes, id) = connect(options, name).await.ok()?;
-    let request = Box::pin(http_api::get_request(&nodes, &id)).await.ok()?;
+    let found = Box::pin(async {
+        let (nodes, id) = connect(options, name).await?;
+        let request = Box::pin(http_api::get_request(&nodes, &id)).await?;
+        Ok::<_, Failure>((nodes, request))
+    });
+    let (nodes, request) = match found.await {
+        Err(failure) if options.no_kubernetes || matches!(failure.kind, FailureKind::NotFound | FailureKind::Usage) => {
+            return None;
+        }
+        found => optional::or_warn(WAYS_BACK, found)?,
+    };
     let is_same_caller = nodes.reviews_as_caller() || request.object.is_none();
     // A request with neither, such as a rejected one, has no way back, and the undo itself says why.
     let has_advice = request.delivery.is_some() || !request.actions.is_empty();
@@ -61,7 +69,7 @@ async fn connect(options: &Options, name: &str) -> Result<(NodeConnection, Strin
         return Ok((NodeConnection::connect_direct(options)?, name.to_owned()));
     }
     let connection = Connection::open(options)?;
-    let Ok(object) = connection.get_request(name).await else {
+    let Ok(object) = connection.recall_request(name).await else {
         let (nodes, id) = Box::pin(connect_to_request(options, name)).await?;
         return Ok((nodes, id.to_string()));
     };

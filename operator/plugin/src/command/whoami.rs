@@ -75,7 +75,8 @@ fn render(caller: &WhoamiView) -> String {
     } else {
         let mut table = Table::new(&["NAMESPACE", "ROLE"]);
         for grant in &caller.roles {
-            table.add_row([grant.namespace.as_str().into(), grant.role.to_string().into()]);
+            let role = lookup::describe_role(grant.role, grant.until);
+            table.add_row([grant.namespace.as_str().into(), role.into()]);
         }
         table.to_string()
     });

@@ -9,6 +9,7 @@ use std::process::{Command, Stdio};
 use confman_formats::find_wrapper;
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
+use serde::de::IgnoredAny;
 use serde_json::{Map, Value, json};
 
 use crate::failure::{Failure, FailureKind};
@@ -17,28 +18,53 @@ use crate::files::search::{API_VERSION_PREFIX, list_files, mentions_our_api, rea
 use crate::output::print_notice;
 use crate::text::sanitize;
 
+/// A file that may have objects of interest.
+struct Source {
+    file: PathBuf,
+    bytes: Vec<u8>,
+    /// `None` if kubectl must read it alone.
+    syntax: Option<Syntax>,
+    /// Whether it must parse. A directory may also hold the templates of a chart.
+    is_required: bool,
+}
+
+/// kubectl chooses the encoding and the parser by the start of its input, so only files of one syntax can be joined.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Syntax {
+    Yaml,
+    Json,
+}
+
+impl Syntax {
+    fn of(bytes: &[u8]) -> Option<Self> {
+        let text = std::str::from_utf8(bytes).ok()?.trim_start();
+        if text.starts_with('{') {
+            return serde_json::from_str::<IgnoredAny>(text).is_ok().then_some(Self::Json);
+        }
+        (!text.starts_with('\u{feff}')).then_some(Self::Yaml)
+    }
+}
+
 /// Reads the Confman objects and `ConfigMap`s in these files and directories; `-` is standard input. Other manifests are
 /// skipped.
 pub(crate) fn read_objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
-    let mut objects = Vec::new();
+    let mut sources = Vec::new();
     for file in list_all(paths)? {
         let bytes = read_manifests(&file)?;
-        let text = String::from_utf8_lossy(&bytes).replace('\0', "");
         let is_ours = mentions_our_api(bytes.as_slice()).map_err(|error| read_error(&file, &error))?;
-        if !is_ours && !text.contains("ConfigMap") {
-            continue;
+        if is_ours || to_text(&bytes).contains("ConfigMap") {
+            sources.push(Source {
+                is_required: is_ours || paths.contains(&file),
+                syntax: Syntax::of(&bytes),
+                file,
+                bytes,
+            });
         }
-        match parse_with_kubectl(&bytes) {
-            Ok(parsed) => objects.extend(parsed),
-            Err(error) => {
-                let cause = find_wrapper(&text, None).map_or_else(|| error.to_string(), |wrapper| wrapper.to_string());
-                if is_ours || paths.contains(&file) {
-                    return Err(FailureKind::Usage.with_message(format!("{}: {cause}", file.display())));
-                }
-                // A directory may also hold the templates of a chart.
-                print_notice(&sanitize(&format!("warning: {}: skipped: {cause}", file.display())));
-            }
-        }
+    }
+
+    let mut objects = Vec::new();
+    for alike in sources.chunk_by(|a, b| a.syntax.is_some() && a.syntax == b.syntax) {
+        objects.extend(parse_together(alike)?);
     }
     objects.retain(|object| {
         let version = object["apiVersion"].as_str().unwrap_or_default();
@@ -90,6 +116,46 @@ fn list_all(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     Ok(files)
 }
 
+/// Parses files of one syntax with one kubectl. If that fails, each half is tried, down to the file that is at fault.
+fn parse_together(sources: &[Source]) -> Result<Vec<Value>, Failure> {
+    let error = match parse_with_kubectl(&join(sources)) {
+        Ok(objects) => return Ok(objects),
+        Err(error) => error,
+    };
+    let [source] = sources else {
+        let (first, second) = sources.split_at(sources.len() / 2);
+        let mut objects = parse_together(first)?;
+        objects.extend(parse_together(second)?);
+        return Ok(objects);
+    };
+
+    let (file, text) = (source.file.display(), to_text(&source.bytes));
+    let cause = find_wrapper(&text, None).map_or_else(|| error.to_string(), |wrapper| wrapper.to_string());
+    if source.is_required {
+        return Err(FailureKind::Usage.with_message(format!("{file}: {cause}")));
+    }
+    print_notice(&sanitize(&format!("warning: {file}: skipped: {cause}")));
+    Ok(Vec::new())
+}
+
+fn join(sources: &[Source]) -> Vec<u8> {
+    let mut joined = Vec::<u8>::new();
+    for source in sources {
+        if !joined.is_empty() && source.syntax == Some(Syntax::Yaml) {
+            // A blank line would become part of a block scalar that ends the previous file.
+            let separator = if joined.ends_with(b"\n") { "---\n" } else { "\n---\n" };
+            joined.extend_from_slice(separator.as_bytes());
+        }
+        joined.extend_from_slice(&source.bytes);
+    }
+    joined
+}
+
+/// Returns text that is good enough to search, also of UTF-16.
+fn to_text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).replace('\0', "")
+}
+
 /// Parses manifests by running an empty `kubectl patch --local`, which prints each object as JSON without a cluster.
 fn parse_with_kubectl(bytes: &[u8]) -> io::Result<Vec<Value>> {
     let mut child = Command::new(std::env::var_os("KUBECTL_PATH").unwrap_or_else(|| "kubectl".into()))
@@ -119,4 +185,23 @@ fn parse_with_kubectl(bytes: &[u8]) -> io::Result<Vec<Value>> {
     }
     let documents = serde_json::Deserializer::from_slice(&output.stdout).into_iter();
     Ok(documents.collect::<Result<_, _>>()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn file_that_would_change_how_others_are_read_is_not_joined() {
+        assert_eq!(Syntax::of(b"# a comment\nkind: ConfigSet"), Some(Syntax::Yaml));
+        assert_eq!(Syntax::of(b" {\"kind\": \"ConfigSet\"}\n"), Some(Syntax::Json));
+        for alone in [
+            &b"{kind: ConfigSet}"[..],
+            b"{\"kind\":",
+            b"\xef\xbb\xbfkind: ConfigSet",
+            b"\xff\xfek\0",
+        ] {
+            assert!(Syntax::of(alone).is_none(), "{alone:?}");
+        }
+    }
 }

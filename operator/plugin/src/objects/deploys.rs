@@ -8,6 +8,7 @@ use confman_api::warning::Warning;
 use confman_crds::{ConfigNamespace, DeployStatus};
 
 use crate::client::nodes::NodeConnection;
+use crate::concurrent;
 use crate::text::sanitize;
 
 pub(crate) fn of(object: &ConfigNamespace) -> &[DeployStatus] {
@@ -56,10 +57,10 @@ pub(crate) async fn read_warnings(
         Warning::UNAPPROVED_DEPLOYS,
     ];
     let mut warnings = Vec::<Warning>::new();
-    for listed in namespaces.iter().filter(|listed| accepts_deploys(listed)) {
-        // A listing reads no requests, so it lacks these warnings.
-        let namespace = nodes.client.get_namespace(&listed.path).await?;
-        let effective = namespace.and_then(|namespace| namespace.effective);
+    let accepting = namespaces.iter().filter(|listed| accepts_deploys(listed));
+    // A listing reads no requests, so it lacks these warnings.
+    for namespace in concurrent::all(accepting.map(|it| nodes.client.get_namespace(&it.path))).await {
+        let effective = namespace?.and_then(|namespace| namespace.effective);
         warnings.extend(effective.into_iter().flat_map(|effective| effective.warnings));
     }
     warnings.retain(|warning| codes.contains(&warning.code.as_str()));

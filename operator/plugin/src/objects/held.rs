@@ -8,6 +8,7 @@ use serde::Serialize;
 use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
 use crate::failure::{Failure, kube_failure};
+use crate::optional::or_warn;
 use crate::output::suggestion::shell_quote;
 use crate::text::comma_separated;
 
@@ -59,10 +60,15 @@ pub(crate) async fn list_all_namespaces(connection: &Connection) -> Result<Vec<C
 
 /// Returns the holds in this Kubernetes namespace and, if the caller may list them, all others of `clusters`.
 pub(crate) async fn list(connection: &Connection, clusters: &[&ConfmanCluster]) -> Vec<Hold> {
-    let mut objects = match list_all_namespaces(connection).await {
-        Ok(all) => all,
-        Err(_) => connection.list::<ConfigNamespace>().await.unwrap_or_default(),
+    let everywhere = or_warn(
+        "the held ConfigMaps of other teams",
+        list_all_namespaces(connection).await,
+    );
+    let listed = match everywhere {
+        Some(all) => Ok(all),
+        None => connection.list::<ConfigNamespace>().await,
     };
+    let mut objects = or_warn("held ConfigMaps", listed).unwrap_or_default();
     objects.retain(|object| {
         object.metadata.namespace.as_ref() == Some(&connection.namespace)
             || clusters.iter().any(|cluster| refers_to(object, cluster))

@@ -7,7 +7,7 @@ use confman_crds::{ConfmanCluster, REVIEW_OFF};
 use confman_translate::cluster_governance;
 
 use crate::objects::conditions::find_true;
-use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::suggestion::prefix_with_kubernetes;
 use crate::output::table::WARNING;
 use crate::text::sanitize;
 
@@ -48,9 +48,7 @@ pub(crate) fn describe(owner: impl Display) -> String {
 }
 
 pub(crate) fn enable_review_command() -> String {
-    // The command needs Kubernetes, even if the caller's does not.
-    let prefix = KUBECTL_CONFMAN.to_string().replace(" --no-kubernetes", "");
-    format!("{prefix} enable-review --admins NAME,NAME")
+    format!("{} enable-review --admins NAME,NAME", prefix_with_kubernetes())
 }
 
 pub(crate) fn render_notice(owner: impl Display) -> String {

@@ -31,7 +31,7 @@ fn conditions(action: &ActionView, has_kubernetes: bool) -> String {
 /// Adapts the command that the nodes suggest to the caller, and adds the caller's global options, such as `--context`.
 ///
 /// `has_kubernetes` is false if it has to work without Kubernetes. `action.namespace` is a Confman path, whereas `-n`
-/// takes a Kubernetes namespace.
+/// takes a Kubernetes namespace. The API gives the arguments only as one text.
 fn command(action: &ActionView, has_kubernetes: bool) -> String {
     let arguments = action.command.trim_start_matches("kubectl confman ");
     if let (Some(id), Some(name)) = (&action.request, &action.request_name)

@@ -14,8 +14,33 @@ use kube::ResourceExt as _;
 /// Displays as `kubectl confman` plus the caller's options, which select the same cluster, namespace and user.
 pub(crate) const KUBECTL_CONFMAN: CommandPrefix = CommandPrefix;
 
-/// The options to repeat, each preceded by a space. Set once, when the command line is parsed.
-static REPEATED_OPTIONS: OnceLock<Vec<String>> = OnceLock::new();
+/// Set once, when the command line is parsed.
+static REPEATED_OPTIONS: OnceLock<Vec<RepeatedOption>> = OnceLock::new();
+
+/// An option of the caller. It displays with a space before it.
+#[derive(Clone, Debug)]
+pub(crate) struct RepeatedOption {
+    flag: String,
+    value: Option<String>,
+}
+
+impl RepeatedOption {
+    fn new(flag: &str, value: Option<&str>) -> Self {
+        Self {
+            flag: flag.to_owned(),
+            value: value.map(str::to_owned),
+        }
+    }
+}
+
+impl fmt::Display for RepeatedOption {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.value {
+            Some(value) => write!(formatter, " {} {}", self.flag, shell_quote(value)),
+            None => write!(formatter, " {}", self.flag),
+        }
+    }
+}
 
 tokio::task_local! {
     /// Replaces `--context` while a command works in one of several contexts.
@@ -36,9 +61,23 @@ pub(crate) async fn with_namespace<T>(namespace: String, work: impl Future<Outpu
 
 /// Returns [`KUBECTL_CONFMAN`] without `-n`, for arguments that have their own.
 pub(crate) fn prefix_without_namespace() -> String {
+    prefix_without("-n")
+}
+
+/// Returns [`KUBECTL_CONFMAN`] for a command that needs Kubernetes, even if the caller's does not.
+pub(crate) fn prefix_with_kubernetes() -> String {
+    prefix_without("--no-kubernetes")
+}
+
+fn prefix_without(flag: &str) -> String {
     let mut options = current_options();
-    options.retain(|option| !option.starts_with(" -n "));
-    format!("kubectl confman{}", options.concat())
+    options.retain(|option| option.flag != flag);
+    to_prefix(&options)
+}
+
+fn to_prefix(options: &[RepeatedOption]) -> String {
+    let options: String = options.iter().map(ToString::to_string).collect();
+    format!("kubectl confman{options}")
 }
 
 /// Returns the context of the enclosing [`with_context`].
@@ -51,19 +90,19 @@ pub(crate) struct CommandPrefix;
 
 impl fmt::Display for CommandPrefix {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "kubectl confman{}", current_options().concat())
+        formatter.write_str(&to_prefix(&current_options()))
     }
 }
 
-fn current_options() -> Vec<String> {
+fn current_options() -> Vec<RepeatedOption> {
     let mut options = REPEATED_OPTIONS.get().cloned().unwrap_or_default();
     if let Some(context) = scoped_context() {
-        options.retain(|option| !option.starts_with(" --context "));
-        options.push(format!(" --context {}", shell_quote(&context)));
+        options.retain(|option| option.flag != "--context");
+        options.push(RepeatedOption::new("--context", Some(&context)));
     }
-    if let Ok(namespace) = NAMESPACE.try_with(|namespace| shell_quote(namespace)) {
-        options.retain(|option| !option.starts_with(" -n "));
-        options.insert(0, format!(" -n {namespace}"));
+    if let Ok(namespace) = NAMESPACE.try_with(Clone::clone) {
+        options.retain(|option| option.flag != "-n");
+        options.insert(0, RepeatedOption::new("-n", Some(&namespace)));
     }
     options
 }
@@ -102,7 +141,7 @@ pub(crate) fn record_options(command: &Command, matches: &ArgMatches) {
 
 /// Returns the Kubernetes and node options from the command line. Omits credentials, because people share terminal
 /// output.
-pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> Vec<String> {
+pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> Vec<RepeatedOption> {
     let mut options = Vec::new();
     for argument in command.get_arguments() {
         let is_repeated = argument.get_help_heading().is_some() && !argument.is_hide_env_values_set();
@@ -116,11 +155,11 @@ pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> Vec<
             name => format!("--{name}"),
         };
         if !argument.get_action().takes_values() {
-            options.push(format!(" {name}"));
+            options.push(RepeatedOption::new(&name, None));
             continue;
         }
         for value in matches.get_raw(id).into_iter().flatten() {
-            options.push(format!(" {name} {}", shell_quote(&value.to_string_lossy())));
+            options.push(RepeatedOption::new(&name, Some(&*value.to_string_lossy())));
         }
     }
     options

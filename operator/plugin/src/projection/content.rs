@@ -75,49 +75,43 @@ fn read_properties(text: &str) -> Option<Entries> {
 
 /// The importer reads a mix of all dialects, which does not return each one's backslashes and line breaks unchanged.
 fn read_dotenv(text: &str, dialect: DotenvDialect) -> Option<Entries> {
-    let (mut entries, mut rest) = (Entries::new(), text);
+    let assignments = match dialect {
+        DotenvDialect::Sh => shlex::split(text)?,
+        DotenvDialect::Node => split_assignments(text, &['\'', '"', '`'])?,
+        DotenvDialect::Docker => split_assignments(text, &[])?,
+    };
+    let mut entries = Entries::new();
+    for assignment in assignments {
+        let (name, value) = assignment.split_once('=')?;
+        if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
+            return None;
+        }
+        entries.insert(name.to_owned(), ConfigValue::from_text(value).ok()?);
+    }
+    Some(entries)
+}
+
+/// Returns each `NAME=value` without its quotes. A value ends with its line, unless it begins with one of `quotes`.
+fn split_assignments(text: &str, quotes: &[char]) -> Option<Vec<String>> {
+    let (mut assignments, mut rest) = (Vec::new(), text);
     while !rest.is_empty() {
         if rest.starts_with(['#', '\n']) {
             rest = split_line(rest).1;
             continue;
         }
         let (name, written) = rest.split_once('=')?;
-        let (value, after) = match dialect {
-            DotenvDialect::Sh => split_shell_word(written)?,
-            DotenvDialect::Node if written.starts_with(['\'', '"', '`']) => {
-                let (quote, quoted) = written.split_at(1);
-                let (value, after) = quoted.split_once(quote)?;
-                (value.to_owned(), after)
-            }
-            DotenvDialect::Node | DotenvDialect::Docker => split_line(written),
+        let (value, after) = if written.starts_with(quotes) {
+            let (mark, inside) = written.split_at(1);
+            inside.split_once(mark)?
+        } else {
+            split_line(written)
         };
-        if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
-            return None;
-        }
-        entries.insert(name.to_owned(), ConfigValue::from_text(&value).ok()?);
+        assignments.push(format!("{name}={value}"));
         rest = after;
     }
-    Some(entries)
+    Some(assignments)
 }
 
-fn split_line(text: &str) -> (String, &str) {
-    let (line, rest) = text.split_once('\n').unwrap_or((text, ""));
-    (line.to_owned(), rest)
-}
-
-/// Returns the first word without its quotes, and the text after it.
-fn split_shell_word(text: &str) -> Option<(String, &str)> {
-    let (mut word, mut quote, mut characters) = (String::new(), None, text.chars());
-    while let Some(character) = characters.next() {
-        let is_escape =
-            quote.is_none() || (quote == Some('"') && characters.as_str().starts_with(['\\', '"', '$', '`']));
-        match character {
-            '\n' | ' ' if quote.is_none() => break,
-            '\'' | '"' if quote.is_none() => quote = Some(character),
-            '\\' if is_escape => word.push(characters.next()?),
-            _ if quote == Some(character) => quote = None,
-            _ => word.push(character),
-        }
-    }
-    quote.is_none().then_some((word, characters.as_str()))
+fn split_line(text: &str) -> (&str, &str) {
+    text.split_once('\n').unwrap_or((text, ""))
 }

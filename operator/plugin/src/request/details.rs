@@ -1,10 +1,11 @@
 //! Prints the end of a review screen, which only the nodes know: whom a request reaches, and its comments. What they
-//! cannot supply is left out, because a review must work with Kubernetes alone.
+//! cannot supply is left out with a warning, because a review must work with Kubernetes alone.
 
 use confman_api::approval_status::OwnApprovalView;
+use confman_api::client::{Client, ClientError};
 use confman_api::comment::CommentView;
 use confman_api::delivery::DeliveryState;
-use confman_api::ids::RequestId;
+use confman_api::ids::{NamespacePath, RequestId};
 use confman_api::internal::{RequestState, StepKind};
 use confman_api::names::{actor_name, request_name};
 use confman_api::publish_request::{PublishRequestView, StepView};
@@ -12,13 +13,15 @@ use confman_api::readers::{ReaderScope, ReadersView};
 use confman_api::revision::{RevisionView, RevisionsView};
 use confman_crds::ClusterRef;
 use confman_translate::changes::render_full;
+use futures::future::{join, join3};
 
 use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::Failure;
+use crate::optional;
 use crate::output::write;
 use crate::request::difference::format_impact;
-use crate::request::{carriers, format_fields};
+use crate::request::{carriers, format_fields, on_nodes};
 use crate::text::{excerpt, shown_keys};
 
 const LATEST_COMMENTS: usize = 3;
@@ -33,6 +36,23 @@ pub(crate) enum Comments {
     BeforeClosing,
 }
 
+/// What a warning says is missing.
+const DETAILS: &str = "the request's readers and comments";
+
+/// A request on the nodes, and what was read beside it.
+pub(crate) struct Found {
+    nodes: NodeConnection,
+    request: PublishRequestView,
+    early: Early,
+}
+
+/// Answers that were read together with the request, to save a round trip. A missing one is asked for afterwards.
+#[derive(Default)]
+struct Early {
+    readers: Option<ReadersView>,
+    comments: Option<Vec<CommentView>>,
+}
+
 /// Prints the details of a Kubernetes object's request, which has the ID `id` in `cluster`.
 pub(crate) async fn print_for_object(
     connection: &Connection,
@@ -40,16 +60,37 @@ pub(crate) async fn print_for_object(
     id: &str,
     shown: Comments,
 ) -> Result<(), Failure> {
-    let found = Box::pin(async {
-        let nodes = NodeConnection::connect(connection, Some(cluster)).await.ok()?;
-        let request = nodes
-            .client
-            .get_publish_request(&RequestId::parse(id).ok()?)
-            .await
-            .ok()??;
-        Some((nodes, request))
-    });
-    let Some((nodes, request)) = found.await else {
+    let found = Box::pin(find(connection, cluster, id, None)).await;
+    Box::pin(print_found(found, shown)).await
+}
+
+/// Reads what [`print_found`] prints. `open_in` is the request's namespace, if it is thought to be open.
+pub(crate) async fn find(
+    connection: &Connection,
+    cluster: &ClusterRef,
+    id: &str,
+    open_in: Option<NamespacePath>,
+) -> Option<Found> {
+    let nodes = Box::pin(NodeConnection::connect(connection, Some(cluster))).await;
+    let nodes = optional::or_warn(DETAILS, nodes)?;
+    let (client, parsed_id) = (&nodes.client, RequestId::parse(id).ok()?);
+
+    let (request, readers, comments) = join3(
+        Box::pin(on_nodes::read_request(DETAILS, &nodes, id)),
+        Box::pin(async { client.readers(open_in.as_ref()?, ReaderScope::Request(id)).await.ok() }),
+        Box::pin(list_comments(client, &parsed_id)),
+    )
+    .await;
+    let request = request?;
+    let early = Early {
+        readers: readers.filter(|_| open_in.as_ref() == Some(&request.namespace)),
+        comments: comments.ok(),
+    };
+    Some(Found { nodes, request, early })
+}
+
+pub(crate) async fn print_found(found: Option<Found>, shown: Comments) -> Result<(), Failure> {
+    let Some(Found { nodes, request, early }) = found else {
         return Ok(());
     };
     let review = request
@@ -58,12 +99,21 @@ pub(crate) async fn print_for_object(
         .filter(|_| !request.state.is_final() && request.governance.is_none());
     let impact = review.and_then(|review| review.impact.as_ref()).map(format_impact);
     write(&format_fields([("Also changes", impact.unwrap_or_default())]))?;
-    Box::pin(print(&nodes, &request, shown)).await
+    Box::pin(print_with(&nodes, &request, early, shown)).await
 }
 
 pub(crate) async fn print(
     nodes: &NodeConnection,
     request: &PublishRequestView,
+    shown: Comments,
+) -> Result<(), Failure> {
+    Box::pin(print_with(nodes, request, Early::default(), shown)).await
+}
+
+async fn print_with(
+    nodes: &NodeConnection,
+    request: &PublishRequestView,
+    early: Early,
     shown: Comments,
 ) -> Result<(), Failure> {
     let (client, id) = (&nodes.client, &request.id);
@@ -76,11 +126,12 @@ pub(crate) async fn print(
     let erased = request.erasure.iter().flat_map(|it| &it.erased_keys);
     write(&format_fields([("Erased values", shown_keys(erased))]))?;
 
-    if !request.state.is_final()
-        && let Ok(readers) = client
-            .readers(&request.namespace, ReaderScope::Request(id.as_str()))
-            .await
-    {
+    let (readers, (revisions, comments)) = join(
+        Box::pin(read_readers(client, request, early.readers)),
+        Box::pin(read_conversation(client, request, early.comments)),
+    )
+    .await;
+    if let Some(readers) = readers {
         write(&format_fields([("Readers", format_readers(&readers))]))?;
     }
 
@@ -95,16 +146,55 @@ pub(crate) async fn print(
         write(&format_decisions(&request.steps))?;
     }
 
-    let has_revisions = request.resubmits.is_some() || request.revised_by.is_some();
     let mut listed = Vec::new();
-    let comments = if has_revisions && let Ok(revisions) = client.list_revisions(id).await {
+    if let Some(revisions) = revisions {
         write(&format_revisions(&revisions, id))?;
         listed = revisions.revisions;
-        collect_pages(async |paging| client.list_conversation(id, &paging).await).await
+    }
+    write(&format_comments(&comments, id, &listed, shown))
+}
+
+/// Returns who would get an open request.
+async fn read_readers(
+    client: &Client,
+    request: &PublishRequestView,
+    early: Option<ReadersView>,
+) -> Option<ReadersView> {
+    if request.state.is_final() {
+        return None;
+    }
+    if early.is_some() {
+        return early;
+    }
+    let scope = ReaderScope::Request(request.id.as_str());
+    optional::answer_or_warn("the request's readers", client.readers(&request.namespace, scope).await)
+}
+
+/// Returns the revisions of a request that has several, and the comments on all of them.
+async fn read_conversation(
+    client: &Client,
+    request: &PublishRequestView,
+    early: Option<Vec<CommentView>>,
+) -> (Option<RevisionsView>, Vec<CommentView>) {
+    let id = &request.id;
+    let revisions = if request.resubmits.is_some() || request.revised_by.is_some() {
+        optional::answer_or_warn("the request's revisions", client.list_revisions(id).await)
     } else {
-        collect_pages(async |paging| client.list_comments(id, &paging).await).await
+        None
     };
-    write(&format_comments(&comments.unwrap_or_default(), id, &listed, shown))
+    let comments = if revisions.is_some() {
+        collect_pages(async |paging| client.list_conversation(id, &paging).await).await
+    } else if let Some(comments) = early {
+        Ok(comments)
+    } else {
+        list_comments(client, id).await
+    };
+    let comments = optional::answer_or_warn("the request's comments", comments);
+    (revisions, comments.unwrap_or_default())
+}
+
+async fn list_comments(client: &Client, id: &RequestId) -> Result<Vec<CommentView>, ClientError> {
+    collect_pages(async |paging| client.list_comments(id, &paging).await).await
 }
 
 /// Lists all revisions of request `id`, with the decisions on each revision other than `id`. Then shows how `id`

@@ -1,8 +1,8 @@
 //! Renders a request's diff for reviewers. The status holds only the start of a long diff, so the full diff is computed
 //! here from the request and its base value, or fetched from the nodes.
 //!
-//! A change is unsettled while it is temporary, or a rollout has not finished with it. If a key has such a change or is
-//! inherited, its base value alone does not give the diff, so the nodes must compute it.
+//! If a key has an unsettled change or is inherited, its base value alone does not give the diff, so the nodes must
+//! compute it.
 
 use std::fmt::Write as _;
 
@@ -92,7 +92,7 @@ impl RequestDiff {
     /// Returns the diff that undoing this change would apply.
     pub(crate) fn inverse(self) -> Self {
         Self {
-            text: format!("The undo makes this change:\n{}", changes::invert(&self.text)),
+            text: format!("The request in reverse:\n{}", changes::invert(&self.text)),
             effective: Vec::new(),
             ..self
         }
@@ -224,7 +224,9 @@ pub(crate) fn format_unified(diff: &DiffView) -> String {
             [&entry.before, &entry.after].map(|side| ConfigValue::from_json_text(side.as_ref()?.get()).ok());
         let has_binary = entry.before_binary.or(entry.after_binary).is_some();
         let mut texts = old.iter().chain(&new).filter_map(ConfigValue::json_string);
-        if !has_binary && texts.any(|text| is_file(text.as_bytes())) {
+        // Text and a secret reference can look the same, which the other renderer explains.
+        let look_equal = old.is_some() && old == new;
+        if look_equal || (!has_binary && texts.any(|text| is_file(text.as_bytes()))) {
             text += &changes::render_between(old.as_ref(), new.as_ref());
             continue;
         }

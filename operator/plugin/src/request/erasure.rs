@@ -11,16 +11,20 @@ use std::time::Duration;
 use confman_api::audit::{AuditKind, StoredSentence};
 use confman_api::client::{AuditOrder, AuditQuery};
 use confman_api::erasure::{CopyView, ErasureBody, ErasureView, FINISHED};
+use confman_api::ids::RequestId;
 use confman_api::listing::Paging;
+use confman_api::names::is_uid;
 use confman_api::publish_request::{ObjectView, PublishRequestView};
 use confman_api::setting_name::to_shown;
 use confman_crds::PublishRequest;
 use confman_translate::tracking::outlasts_erasure;
-use kube::{Api, ResourceExt as _};
+use kube::ResourceExt as _;
 
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
+use crate::concurrent;
 use crate::failure::Failure;
+use crate::optional::or_warn;
 use crate::output::table::{Cell, Table, WARNING};
 use crate::request::outcome::with_progress;
 use crate::request::{format_fields, is_final, named, purge};
@@ -41,7 +45,7 @@ pub(crate) fn body_of(request: &PublishRequestView) -> Option<ErasureBody> {
 pub(crate) struct Plan {
     pub(crate) body: ErasureBody,
     pub(crate) view: ErasureView,
-    /// The requests in the caller's Kubernetes namespace and those with a copy, as far as they can be read.
+    /// The objects of the requests that the plan names, as far as they can be read.
     objects: Vec<PublishRequest>,
     /// The requests with a copy whose objects cannot be read.
     unreadable: Vec<ObjectView>,
@@ -52,38 +56,57 @@ impl Plan {
         let view = nodes.client.plan_erasure(&body).await;
         let view = view.map_err(|error| nodes.to_failure(&format!("erase within {}", body.namespace), &error))?;
         let connection = nodes.object_uid.as_ref().and_then(|_| Connection::open(options).ok());
-        let objects = match &connection {
-            Some(connection) => connection.list::<PublishRequest>().await.unwrap_or_default(),
-            None => Vec::new(),
-        };
         let mut plan = Self {
             body,
             view,
-            objects,
+            objects: Vec::new(),
             unreadable: Vec::new(),
         };
-        Box::pin(plan.add_unlisted_objects(nodes, connection.as_ref())).await;
+        Box::pin(plan.read_objects(nodes, connection.as_ref())).await;
         Ok(plan)
     }
 
-    /// Reads the remaining objects with a copy, such as those of other Kubernetes namespaces.
-    async fn add_unlisted_objects(&mut self, nodes: &NodeConnection, connection: Option<&Connection>) {
-        let ids = self.view.copies.iter().filter_map(|copy| copy.request.clone());
-        let unlisted: BTreeSet<_> = ids.filter(|id| self.find_object(id.as_str()).is_none()).collect();
-        let references = Box::pin(named::find_objects(nodes, unlisted)).await;
-
+    /// Reads the objects of the requests that have a copy, or that the plan mentions.
+    async fn read_objects(&mut self, nodes: &NodeConnection, connection: Option<&Connection>) {
+        let copies = self.view.copies.iter();
+        let with_copy: BTreeSet<RequestId> = copies.filter_map(|copy| copy.request.clone()).collect();
         let Some(connection) = connection else {
+            let references = Box::pin(named::find_objects(nodes, with_copy)).await;
             self.unreadable.extend(references.into_values());
             return;
         };
-        for reference in references.into_values() {
-            let api = Api::<PublishRequest>::namespaced(connection.client.clone(), &reference.kubernetes_namespace);
-            let found = api.get_opt(&reference.name).await;
+
+        let mut ids = self.mentioned_requests();
+        ids.extend(with_copy.iter().cloned());
+        let references = Box::pin(named::find_objects(nodes, ids.clone())).await;
+        // Only a search finds the object of a request that the nodes do not show.
+        if ids.iter().any(|id| is_uid(id.as_str()) && !references.contains_key(id)) {
+            let listed = connection.list::<PublishRequest>().await;
+            self.objects = or_warn("PublishRequests with a copy", listed).unwrap_or_default();
+        }
+
+        let reads = references.values().map(|reference| read_object(connection, reference));
+        let found = concurrent::all(reads).await;
+        for ((id, reference), found) in references.into_iter().zip(found) {
             match found {
                 Ok(object) => self.objects.extend(object),
-                Err(_) => self.unreadable.push(reference),
+                Err(_) if with_copy.contains(&id) => self.unreadable.push(reference),
+                Err(_) => {}
             }
         }
+    }
+
+    /// Returns the requests that [`Self::with_names`] is asked about.
+    fn mentioned_requests(&self) -> BTreeSet<RequestId> {
+        let mut sentences: Vec<String> = self.body.targets.iter().map(ToString::to_string).collect();
+        for copy in &self.view.copies {
+            sentences.push(copy.place.clone());
+            sentences.extend(copy.kept.clone());
+        }
+        sentences
+            .iter()
+            .flat_map(|it| StoredSentence::read(it).requests())
+            .collect()
     }
 
     /// A request's ID is the UID of its object.
@@ -185,6 +208,11 @@ impl Plan {
     }
 }
 
+async fn read_object(connection: &Connection, reference: &ObjectView) -> Result<Option<PublishRequest>, Failure> {
+    let there = connection.in_namespace(Some(&reference.kubernetes_namespace));
+    there.find(&reference.name).await
+}
+
 /// Waits until every member has purged the approved erasure `request`, as far as the caller can see, and says how it ended.
 pub(crate) async fn await_end(
     nodes: &NodeConnection,
@@ -219,6 +247,7 @@ pub(crate) async fn await_end(
             match (check_purge(nodes, index).await, comment) {
                 (Purge::Done, Some(comment)) => return Ok(comment),
                 (Purge::Unknown(why), Some(comment)) => {
+                    // The stored event has the erasure's result only as this sentence.
                     let hidden = comment.replace(FINISHED, "the erased copies can no longer be read");
                     return Ok(format!(
                         "{hidden}. The members' files may still have them: {}",

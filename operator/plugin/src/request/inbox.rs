@@ -13,6 +13,7 @@ use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::client::user::KubernetesUser;
 use crate::failure::Failure;
+use crate::optional::or_warn;
 use crate::request::{hold_reason, is_final, requester, state};
 
 pub(crate) struct Inbox<'a> {
@@ -49,13 +50,15 @@ impl<'a> Inbox<'a> {
 
     /// Lists the `PublishRequest` objects that await the caller's approval or publication.
     pub(crate) async fn requests(&mut self) -> Result<Vec<PublishRequest>, Failure> {
-        let namespaces = self.connection.list::<ConfigNamespace>().await?;
+        let (namespaces, requests) = tokio::join!(
+            Box::pin(self.connection.list::<ConfigNamespace>()),
+            Box::pin(self.connection.list_active_requests()),
+        );
+        let namespaces: BTreeMap<_, _> = namespaces?.into_iter().map(|it| (it.name_any(), it)).collect();
         let mut waiting = Vec::new();
-        for request in self.connection.list_active_requests().await? {
-            let mut named = namespaces
-                .iter()
-                .filter(|it| it.name_any() == request.spec.namespace_ref.name);
-            let Some(namespace) = named.next().filter(|_| !is_final(&request)) else {
+        for request in requests? {
+            let named = namespaces.get(&request.spec.namespace_ref.name);
+            let Some(namespace) = named.filter(|_| !is_final(&request)) else {
                 continue;
             };
             let (cluster, id) = (&namespace.spec.cluster_ref, request.uid().unwrap_or_default());
@@ -76,25 +79,27 @@ pub(crate) async fn list(nodes: &NodeConnection, filter: &RequestFilter) -> Resu
 /// Lists the open requests that match `filter`, oldest first.
 pub(crate) async fn list_open(
     nodes: &NodeConnection,
-    mut filter: RequestFilter,
+    filter: RequestFilter,
 ) -> Result<Vec<PublishRequestItem>, Failure> {
-    let mut items = Vec::new();
-    for state in [RequestState::PendingReview, RequestState::Approved] {
-        filter.state = Some(state);
-        items.extend(list(nodes, &filter).await?);
-    }
+    let [pending, approved] = [RequestState::PendingReview, RequestState::Approved].map(|state| RequestFilter {
+        state: Some(state),
+        ..filter.clone()
+    });
+    let (mut items, approved) = tokio::try_join!(Box::pin(list(nodes, &pending)), Box::pin(list(nodes, &approved)))?;
+    items.extend(approved);
     items.sort_by_key(|item| item.submitted_at);
     Ok(items)
 }
 
 async fn ask_nodes(connection: &Connection, cluster: &ClusterRef) -> Option<BTreeSet<String>> {
-    let nodes = NodeConnection::connect(connection, Some(cluster)).await.ok();
-    let nodes = nodes.filter(NodeConnection::reviews_as_caller)?;
+    let nodes = NodeConnection::connect(connection, Some(cluster)).await;
+    let what = "the check of which requests await you";
+    let nodes = or_warn(what, nodes).filter(NodeConnection::reviews_as_caller)?;
     let filter = RequestFilter {
         waiting_for_me: true,
         ..RequestFilter::default()
     };
-    let items = list_open(&nodes, filter).await.ok()?;
+    let items = or_warn(what, list_open(&nodes, filter).await)?;
     Some(items.into_iter().map(|item| item.id.to_string()).collect())
 }
 

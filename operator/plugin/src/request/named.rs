@@ -9,25 +9,27 @@ use confman_api::ids::RequestId;
 use confman_api::listing::Paging;
 use confman_api::names::is_uid;
 use confman_api::publish_request::{ObjectView, PublishRequestView};
-use futures::StreamExt as _;
 
 use crate::client::nodes::NodeConnection;
+use crate::concurrent;
+use crate::optional::or_warn;
 use crate::output::warnings;
 
 /// The nodes have no index of names, so only their latest requests are searched.
 const MAX_PAGES: usize = 20;
-const CONCURRENT_LOOKUPS: usize = 8;
 
 pub(crate) type RequestObjects = BTreeMap<RequestId, ObjectView>;
 
 /// Looks up the objects of the requests `ids`. A request that cannot be read is left out, since its ID works as well.
 pub(crate) async fn find_objects(nodes: &NodeConnection, ids: BTreeSet<RequestId>) -> RequestObjects {
     let wanted = ids.into_iter().filter(|id| is_uid(id.as_str()));
-    let lookups = futures::stream::iter(wanted).map(|id| async move {
-        let request = Box::pin(nodes.client.get_publish_request(&id)).await.ok()??;
+    let lookups = wanted.map(|id| async move {
+        let request = Box::pin(nodes.client.get_publish_request(&id)).await;
+        let request = request.map_err(|error| nodes.to_failure(&format!("read {id}"), &error));
+        let request = or_warn("the object of a request", request)??;
         Some((id, request.object?))
     });
-    let found: Vec<Option<(RequestId, ObjectView)>> = lookups.buffer_unordered(CONCURRENT_LOOKUPS).collect().await;
+    let found: Vec<Option<(RequestId, ObjectView)>> = concurrent::all(lookups).await;
     found.into_iter().flatten().collect()
 }
 

@@ -10,10 +10,11 @@ use confman_api::ids::Timestamp;
 use confman_api::internal::RequestState::{Approved, PendingReview, Published, Rejected, Superseded, Withdrawn};
 use confman_crds::RecordedStep;
 use confman_crds::{PublishRequest, PublishRequestStatus, RefusedReview, Review};
-use futures::StreamExt as _;
+use futures::{Stream, StreamExt as _, TryStreamExt as _, future, stream};
 use jiff::SignedDuration;
-use kube::ResourceExt as _;
+use kube::api::{WatchEvent, WatchParams};
 use kube::runtime::{WatchStreamExt as _, watcher};
+use kube::{Api, ResourceExt as _};
 
 use crate::client::connection::{Connection, NamespacedObject};
 use crate::failure::{Failure, FailureKind};
@@ -80,11 +81,15 @@ pub(crate) async fn wait_for_request(
     inspect: impl Fn(&PublishRequest) -> Option<Result<String, Failure>>,
 ) -> Result<WaitOutcome<PublishRequest>, Failure> {
     let advice = format!("explain {name}");
-    watch_until(connection, name, &advice, timeout, |object| match inspect(object) {
-        Some(result) => ControlFlow::Break(result),
-        None => ControlFlow::Continue(progress_message(object)),
+    watch_until(connection, name, &advice, timeout, |object| {
+        to_step(object, inspect(object))
     })
     .await
+}
+
+/// Ends the wait for a request with `result`, if there is one.
+pub(crate) fn to_step(object: &PublishRequest, result: Option<Result<String, Failure>>) -> WaitStep {
+    result.map_or_else(|| ControlFlow::Continue(progress_message(object)), ControlFlow::Break)
 }
 
 /// Watches object `name` until `inspect` returns `Break`, reporting progress meanwhile. `advice` is the subcommand to
@@ -96,10 +101,49 @@ pub(crate) async fn watch_until<K: NamespacedObject>(
     timeout: Option<Duration>,
     inspect: impl Fn(&K) -> WaitStep,
 ) -> Result<WaitOutcome<K>, Failure> {
+    Box::pin(follow(connection, name, stream::empty(), advice, timeout, inspect)).await
+}
+
+/// Like [`watch_until`], for an object that the API server has just returned. It saves the round trip of reading it.
+pub(crate) async fn watch_from<K: NamespacedObject>(
+    connection: &Connection,
+    object: K,
+    advice: &str,
+    timeout: Option<Duration>,
+    inspect: impl Fn(&K) -> WaitStep,
+) -> Result<WaitOutcome<K>, Failure> {
+    let name = object.name_any();
+    let states = Box::pin(states_from(connection.api::<K>(), object));
+    Box::pin(follow(connection, &name, states, advice, timeout, inspect)).await
+}
+
+/// Returns `object` and its later states. It ends at the first deletion or error.
+fn states_from<K: NamespacedObject>(api: Api<K>, object: K) -> impl Stream<Item = K> {
+    let params = WatchParams::default().fields(&format!("metadata.name={}", object.name_any()));
+    let version = object.resource_version().unwrap_or_default();
+    let events = stream::once(async move { api.watch(&params.disable_bookmarks(), &version).await }).try_flatten();
+    let later = events.scan((), |_state, event| {
+        future::ready(match event {
+            Ok(WatchEvent::Added(state) | WatchEvent::Modified(state)) => Some(state),
+            Ok(WatchEvent::Deleted(_) | WatchEvent::Bookmark(_) | WatchEvent::Error(_)) | Err(_) => None,
+        })
+    });
+    stream::iter([object]).chain(later)
+}
+
+/// Inspects the `first` states of object `name`. When they end, a watcher takes over, which recovers from errors.
+async fn follow<K: NamespacedObject>(
+    connection: &Connection,
+    name: &str,
+    first: impl Stream<Item = K>,
+    advice: &str,
+    timeout: Option<Duration>,
+    inspect: impl Fn(&K) -> WaitStep,
+) -> Result<WaitOutcome<K>, Failure> {
     let hint = format!(".\n`{KUBECTL_CONFMAN} {advice}` says what it waits for");
     with_progress(timeout, &hint, async |progress| {
-        let changes = watcher::watch_object(connection.api::<K>(), name).default_backoff();
-        let mut changes = std::pin::pin!(changes);
+        let watched = watcher::watch_object(connection.api::<K>(), name).default_backoff();
+        let mut changes = Box::pin(first.map(|object| Ok(Some(object))).chain(watched));
         while let Some(change) = changes.next().await {
             match change {
                 Ok(Some(object)) => match inspect(&object) {
@@ -197,7 +241,7 @@ pub(crate) fn review_outcome(
         // Another user may have ended the request.
         final_outcome(object)
     };
-    result.map_or_else(|| ControlFlow::Continue(progress_message(object)), ControlFlow::Break)
+    to_step(object, result)
 }
 
 fn recorded_review_outcome(

@@ -38,7 +38,7 @@ pub(crate) async fn find_object(
     decision: Option<Decision>,
 ) -> Result<PublishRequest, Failure> {
     if let Some(name) = name {
-        return connection.get_request(name).await;
+        return connection.recall_request(name).await;
     }
     let (requests, advice) = match decision {
         None | Some(Decision::Withdraw) => {
@@ -64,10 +64,10 @@ pub(crate) async fn find_object(
     exactly_one(connection, requests, qualification(decision), &advice)
 }
 
-/// An approved request that is held or on standby can still lack the approvals that let it pass a freeze.
+/// An approved request that is delayed or on standby can still lack the approvals that let it pass a freeze.
 fn awaits_publisher(request: &PublishRequest) -> bool {
-    let is_held = request.status.as_ref().and_then(hold_reason).is_some();
-    state(request) == Some(RequestState::Approved) && !is_held && request.spec.standby.is_none()
+    let is_delayed = request.status.as_ref().and_then(hold_reason).is_some();
+    state(request) == Some(RequestState::Approved) && !is_delayed && request.spec.standby.is_none()
 }
 
 fn exactly_one(

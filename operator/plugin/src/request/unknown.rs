@@ -6,11 +6,10 @@ use std::collections::BTreeSet;
 use confman_api::internal::Operation;
 use confman_api::tolerant;
 use confman_crds::{PublishRequest, PublishRequestSpec};
-use kube::api::{Api, ApiResource, DynamicObject};
 use serde_json::{Value, json};
 
 use crate::client::connection::Connection;
-use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::text::{comma_separated, sanitize};
 
@@ -38,11 +37,10 @@ pub(crate) fn warn(name: &str, unknown: &BTreeSet<String>) {
 /// Returns the paths of the unknown fields in the spec of a `PublishRequest`. The object is read as plain JSON, because
 /// the Rust type would drop those fields.
 pub(crate) async fn in_object(connection: &Connection, name: &str) -> Result<BTreeSet<String>, Failure> {
-    let resource = ApiResource::erase::<PublishRequest>(&());
-    let api = Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
-    let object = api.get(name).await;
-    let object = object.map_err(|error| kube_failure(&format!("read {name}"), &error))?;
-    in_spec(&object.data["spec"]).map_err(|error| FailureKind::Runtime.with_message(format!("{name}: {error}")))
+    let json = connection.recall_json::<PublishRequest>(name).await?;
+    let json = json.ok_or_else(|| connection.missing::<PublishRequest>(name))?;
+    let unknown = serde_json::from_str::<Value>(&json).and_then(|object| in_spec(&object["spec"]));
+    unknown.map_err(|error| FailureKind::Runtime.with_message(format!("{name}: {error}")))
 }
 
 fn in_spec(json: &Value) -> serde_json::Result<BTreeSet<String>> {

@@ -7,6 +7,7 @@ pub(crate) mod parts;
 use std::collections::BTreeSet;
 
 use confman_api::delivery::DeliveryState;
+use confman_api::ids::NamespacePath;
 use confman_api::internal::{Operation, RequestState};
 use confman_api::names::request_name;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView, PublishingOptions};
@@ -14,6 +15,7 @@ use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED, PublishRequest, PublishRequestStatus};
 use confman_translate::inheritance::GOVERNANCE_NEEDS_ADMIN;
 use confman_translate::{publishing, request_spec};
+use futures::future::join;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
@@ -191,11 +193,14 @@ pub(crate) async fn print_object(
     namespace: &ConfigNamespace,
     comments: Comments,
 ) -> Result<bool, Failure> {
-    let diff = RequestDiff::load(connection, object).await;
+    let id = object.uid().unwrap_or_default();
+    let path = NamespacePath::parse(&namespace.spec.path).ok();
+    let open_in = path.filter(|_| !request::is_final(object));
+    let find_details = Box::pin(details::find(connection, &namespace.spec.cluster_ref, &id, open_in));
+    let (diff, found) = join(Box::pin(RequestDiff::load(connection, object)), find_details).await;
     let is_truncated = diff.truncation_reason.is_some();
     write(&RequestView::from_object(object, &namespace.spec.path, diff, Timestamp::now()).render())?;
-    let id = object.uid().unwrap_or_default();
-    details::print_for_object(connection, &namespace.spec.cluster_ref, &id, comments).await?;
+    Box::pin(details::print_found(found, comments)).await?;
     Ok(is_truncated)
 }
 

@@ -1,28 +1,35 @@
-//! Says what a published change waits for before applications get it, until when, and how to hurry it. What cannot be
-//! read is left out, because these notes only accompany a command's result.
+//! Says what a published change waits for before applications get it, until when, and how to hurry it. A failed lookup
+//! only warns, because these notes accompany a command's result.
 //!
 //! For example, a change is queued behind another one until that has finished its soak. The notes come from the nodes'
 //! view of the rollout, or else from the request's `Delivered` condition.
 
-use std::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::rollout::{RolloutChangeState, RolloutChangeView, RolloutView};
 use confman_crds::{ConfigNamespace, PublishRequest};
 use kube::ResourceExt as _;
-use tokio::time::timeout;
 
 use crate::client::connection::Connection;
 use crate::client::nodes::NodeConnection;
+use crate::failure::Failure;
+use crate::optional::look_up;
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::request::delivery::delivered_condition;
 use crate::request::outcome::live_publication;
 use crate::text::{comma_separated, sanitize};
 
-/// How long the notes may delay a command.
-pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
+const NOTES: &str = "notes on the rollout";
 const URGENT_ADVICE: &str = "A change submitted with --urgent goes first";
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Note {
+    pub(crate) text: String,
+    /// The name of the change that waits.
+    pub(crate) change: String,
+}
 
 /// Returns `note` as one line of text, so that no part of it can pose as a suggested command.
 pub(crate) fn to_line(note: &str) -> String {
@@ -40,33 +47,43 @@ pub(crate) async fn for_object(connection: &Connection, object: &PublishRequest)
     if live_publication(object).is_none() {
         return Vec::new();
     }
-    let Ok(namespace) = connection.get_config_namespace(&object.spec.namespace_ref.name).await else {
-        return Vec::new();
-    };
-    let readers = Box::pin(async {
-        let path = NamespacePath::parse(&namespace.spec.path).ok()?;
-        let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await;
-        Some(for_readers(&nodes.ok()?, &path, object.metadata.uid.as_deref()).await)
+    let notes = Box::pin(async {
+        let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
+        let Ok(path) = NamespacePath::parse(&namespace.spec.path) else {
+            return Ok(Vec::new());
+        };
+        let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
+        read_notes(&nodes, &path, object.metadata.uid.as_deref()).await
     });
-    timeout(LOOKUP_TIMEOUT, readers)
-        .await
-        .ok()
-        .flatten()
-        .unwrap_or_default()
+    let notes = look_up(NOTES, notes).await;
+    notes.into_iter().flatten().map(|note| note.text).collect()
+}
+
+/// Like [`read_notes`], with a warning instead of a failure.
+pub(crate) async fn for_readers(nodes: &NodeConnection, path: &NamespacePath, id: Option<&str>) -> Vec<String> {
+    let found = look_up(NOTES, Box::pin(read_notes(nodes, path, id))).await;
+    found.into_iter().flatten().map(|note| note.text).collect()
 }
 
 /// Describes the changes that the applications of `path` do not all get yet; with `id`, only that request's.
-pub(crate) async fn for_readers(nodes: &NodeConnection, path: &NamespacePath, id: Option<&str>) -> Vec<String> {
-    let Ok(Ok(view)) = timeout(LOOKUP_TIMEOUT, Box::pin(nodes.client.rollout(path))).await else {
-        return Vec::new();
-    };
+pub(crate) async fn read_notes(
+    nodes: &NodeConnection,
+    path: &NamespacePath,
+    id: Option<&str>,
+) -> Result<Vec<Note>, Failure> {
+    let view = Box::pin(nodes.client.rollout(path)).await;
+    let view = view.map_err(|error| nodes.to_failure(&format!("read the rollout of {path}"), &error))?;
     let is_wanted = |change: &&RolloutChangeView| {
         id.is_none_or(|id| change.request_id.as_ref().is_some_and(|it| it.as_str() == id))
     };
     let wanted = view.changes.iter().filter(is_wanted);
-    wanted
-        .filter_map(|change| describe_reader_wait(&view, change, nodes.object_uid.is_some()))
-        .collect()
+    let described = wanted.filter_map(|change| {
+        Some(Note {
+            text: describe_reader_wait(&view, change, nodes.object_uid.is_some())?,
+            change: change.name(),
+        })
+    });
+    Ok(described.collect())
 }
 
 /// Whether pods still have a change that was withdrawn or undone.
@@ -169,19 +186,25 @@ fn describe_end(end: Option<Timestamp>) -> String {
     )
 }
 
-/// Describes those of `requests` that are queued in `namespace`, unless a note of `known` explains them.
-pub(crate) fn for_namespace(namespace: &ConfigNamespace, requests: &[PublishRequest], known: &[String]) -> Vec<String> {
-    let namespace_name = namespace.name_any();
+/// Describes those of `requests` that are queued, in the order of `namespaces`, unless `explained` has their names.
+pub(crate) fn for_queued(
+    namespaces: &[ConfigNamespace],
+    requests: &[PublishRequest],
+    explained: &BTreeSet<String>,
+) -> Vec<String> {
     let describe = |object: &PublishRequest| {
-        let start = format!("{} ", object.name_any());
+        let name = object.name_any();
         let delivered = delivered_condition(object.status.as_ref()?)?;
-        let is_new = delivered.reason == "Queued" && !known.iter().any(|note| note.starts_with(&start));
-        is_new.then(|| format!("{start}is queued: {}", delivered.message))
+        let is_new = delivered.reason == "Queued" && !explained.contains(&name);
+        is_new.then(|| format!("{name} is queued: {}", delivered.message))
     };
-    let own = requests
-        .iter()
-        .filter(|it| it.spec.namespace_ref.name == namespace_name);
-    own.filter_map(describe).collect()
+    let mut by_namespace = BTreeMap::<String, Vec<String>>::new();
+    for request in requests {
+        let notes = by_namespace.entry(request.spec.namespace_ref.name.clone()).or_default();
+        notes.extend(describe(request));
+    }
+    let own = namespaces.iter().filter_map(|it| by_namespace.remove(&it.name_any()));
+    own.flatten().collect()
 }
 
 #[cfg(test)]
@@ -241,9 +264,9 @@ mod tests {
             "lastTransitionTime": "2026-01-02T03:04:05Z"});
         let (request, namespace) = example(&json!({"state": "Published", "conditions": [queued]}));
         let name = request.name_any();
-        let requests = [request];
-        let notes = for_namespace(&namespace, &requests, &[]);
+        let (namespaces, requests) = ([namespace], [request]);
+        let notes = for_queued(&namespaces, &requests, &BTreeSet::new());
         assert_eq!(notes, [format!("{name} is queued: another change bakes")]);
-        assert!(for_namespace(&namespace, &requests, &[format!("{name} is queued behind pr-9")]).is_empty());
+        assert!(for_queued(&namespaces, &requests, &BTreeSet::from([name])).is_empty());
     }
 }

@@ -45,6 +45,13 @@ impl Kubectl {
         self.wait_row(request, "Published").await;
     }
 
+    /// The body that an application gets for `path`: its values, or a refusal.
+    fn read_as_application(&self, path: &str) -> Value {
+        let url = format!("$CONFMAN_URL/api/v1/effective{path}?plain=true");
+        let body = self.shell(&format!("curl -sS -H 'X-API-Key: {OPS_API_KEY}' \"{url}\""));
+        serde_json::from_str(&body).expect("JSON")
+    }
+
     /// The values that a reader of `path` gets.
     fn view(&self, path: &str) -> Value {
         let view: Value = serde_json::from_str(&self.http_get(&format!("effective{path}"))).expect("JSON");
@@ -99,11 +106,7 @@ async fn application_starts_only_on_all_of_its_first_values() {
     kubectl.apply("ada", own, &set(json!({"region": "eu"})));
     kubectl.apply("bob", child, &spec);
 
-    let read = || {
-        let url = "$CONFMAN_URL/api/v1/effective/teams/payments/eu?plain=true";
-        let body = kubectl.shell(&format!("curl -sS -H 'X-API-Key: {OPS_API_KEY}' \"{url}\""));
-        serde_json::from_str::<Value>(&body).expect("JSON")
-    };
+    let read = || kubectl.read_as_application("/teams/payments/eu");
     let maps = cluster.world.api::<ConfigMap>("admin").await;
     let file = async |name: &str| {
         let data = maps.find(name).await?.data?;
@@ -136,6 +139,67 @@ async fn application_starts_only_on_all_of_its_first_values() {
         &format!("wait {child} --for=jsonpath={{.status.acceptedGeneration}}=2"),
     );
     assert_eq!(read(), whole);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn set_that_arrives_just_after_the_first_values_takes_no_view_away() {
+    let cluster = Cluster::serving().await;
+    let (kubectl, child) = (Kubectl(cluster.terminal()), "ConfigNamespace/eu");
+    let read = || kubectl.read_as_application("/teams/payments/eu");
+    kubectl.sync(SHOP, json!({"values": {"timeout": 30}}));
+    kubectl.wait_reason(SHOP, "WaitingForReviews").await;
+    let spec = json!({"clusterRef": {"name": "demo"}, "path": "/teams/payments/eu"});
+    kubectl.apply("bob", child, &spec);
+    kubectl.run("bob", &format!("wait {child} --for=condition=Ready"));
+    assert_contains(&read().to_string(), "awaits its first values");
+
+    // The nodes publish on a schedule, so that the operator finds the second set before it has seen the wait end.
+    let soon = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(10);
+    let soon = soon.strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
+    kubectl.sync(SHOP, json!({"values": {"timeout": 30}, "publishAt": soon}));
+    let status = kubectl.wait_reason(SHOP, "WaitingForReviews").await;
+    let request = format!("PublishRequest/{}", status["request"].as_str().expect("a request"));
+    kubectl.review("bob", &request, "Approve");
+    kubectl.run("bob", &format!("wait {request} --for=condition=Approved"));
+
+    let whole = json!({"timeout": 30});
+    let second = json!({"namespaceRef": {"name": "eu"}, "values": {"tier": "gold"}});
+    let publish_and_add_set = async {
+        eventually("the view is complete", async || ensure(read() == whole, read())).await;
+        kubectl.apply("ada", "ConfigSet/second", &second);
+        kubectl.edit("bob", child, &json!({"description": "Europe"}));
+    };
+    cluster.without_operator(publish_and_add_set).await;
+    kubectl.wait_reason("ConfigSet/second", "WaitingForReviews").await;
+    let accepted = format!("wait {child} --for=jsonpath={{.status.acceptedGeneration}}=2");
+    kubectl.run("bob", &accepted);
+
+    assert_eq!(read(), whole);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn key_that_a_new_set_finds_live_does_not_end_the_wait_for_its_others() {
+    let cluster = Cluster::serving().await;
+    let (kubectl, child) = (Kubectl(cluster.terminal()), "ConfigNamespace/eu");
+    kubectl
+        .publish("PublishRequest/early", &put("payments", "audit", "on"))
+        .await;
+    let deploy = async {
+        kubectl.sync(SHOP, json!({"values": {"audit": "on", "timeout": 30}}));
+        let spec = json!({"clusterRef": {"name": "demo"}, "path": "/teams/payments/eu"});
+        kubectl.apply("bob", child, &spec);
+    };
+    cluster.without_operator(deploy).await;
+    kubectl.wait_reason(SHOP, "WaitingForReviews").await;
+    kubectl.edit("bob", child, &json!({"description": "Europe"}));
+    let accepted = format!("wait {child} --for=jsonpath={{.status.acceptedGeneration}}=2");
+    kubectl.run("bob", &accepted);
+
+    eventually("applications wait for the set", async || {
+        let view = kubectl.read_as_application("/teams/payments/eu");
+        ensure(view.to_string().contains("awaits its first values"), view)
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -112,8 +112,7 @@ impl Source {
             // Without Kubernetes, neither the address nor the credential can change.
             return Ok(());
         }
-        self.nodes.close_port_forward();
-        let connection = Connection::open(&self.options)?;
+        let connection = Connection::reopen(&self.options)?;
         self.nodes = NodeConnection::for_location(&connection, &self.location).await?;
         // With a fallback credential, events that only the first one may see would be skipped unnoticed.
         let principal = self.nodes.whoami().await?.principal;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_api::ids::RequestId;
+use confman_api::ids::{NamespacePath, RequestId};
 use confman_api::internal::RequestState;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::{ClusterRef, ConfigNamespace, ConfmanCluster, PublishRequest};
@@ -19,6 +19,7 @@ use crate::client::nodes::NodeConnection;
 use crate::client::user::KubernetesUser;
 use crate::failure::Failure;
 use crate::governance::{GovernanceDiff, GovernanceState, Governed, GovernedRef, nothing_pending_error};
+use crate::optional::or_warn;
 use crate::output::capture;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::request::details::{self, Comments};
@@ -29,11 +30,15 @@ use crate::request::{
 };
 use crate::review_object::ReviewObject;
 
+const DETAILS: &str = "readers, comments and effects on other namespaces";
+
 pub(in crate::command) struct Request {
     pub(in crate::command) shown: Shown,
     pub(in crate::command) standing: Standing,
     /// Whether a review is written to an object, instead of being sent to the nodes.
     pub(in crate::command) is_object: bool,
+    /// The subtree in which its approval keeps its turn. The root for one that is approved with no other.
+    pub(in crate::command) scope: NamespacePath,
     pub(in crate::command) is_truncated: bool,
     pub(in crate::command) unknown_content: BTreeSet<String>,
 }
@@ -150,8 +155,12 @@ impl Loader {
         name: &RequestName,
         object: &PublishRequest,
     ) -> Result<Request, Failure> {
-        let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
-        let unknown_content = Box::pin(unknown::in_object(connection, &object.name_any())).await?;
+        let object_name = object.name_any();
+        let (namespace, unknown_content) = tokio::join!(
+            Box::pin(connection.get_config_namespace(&object.spec.namespace_ref.name)),
+            Box::pin(unknown::in_object(connection, &object_name)),
+        );
+        let (namespace, unknown_content) = (namespace?, unknown_content?);
         // Unknown content is part of the digest, and a finished request was checked under the rules of its time.
         if unknown_content.is_empty() && !is_final(object) {
             verify_digest(object, &namespace)?;
@@ -178,6 +187,7 @@ impl Loader {
             shown: Shown::new(name.clone(), status_digest(object), parts, details, is_comparable),
             standing,
             is_object: true,
+            scope: NamespacePath::parse(&namespace.spec.path).unwrap_or_else(|_| NamespacePath::root()),
             is_truncated,
             unknown_content,
         })
@@ -198,12 +208,18 @@ impl Loader {
                 request.id
             ));
         }
-        if erasure::body_of(request).is_some() && !request.state.is_final() {
+        let is_erasure = erasure::body_of(request).is_some();
+        if (is_erasure || request.deletes_subtree) && !request.state.is_final() {
+            let (label, kind) = if is_erasure {
+                ("No plan", "an erasure")
+            } else {
+                ("Not shown", "a recursive deletion")
+            };
             let advice = format!(
-                "an erasure is read and approved alone: {KUBECTL_CONFMAN} review {}",
+                "{kind} is read and approved alone: {KUBECTL_CONFMAN} review {}",
                 request.id
             );
-            details += &format_fields([("No plan", advice.clone())]);
+            details += &format_fields([(label, advice.clone())]);
             standing = Standing::Refused(advice);
         }
 
@@ -216,6 +232,7 @@ impl Loader {
             shown: Shown::new(name.clone(), digest, parts, details, is_shown_whole(request)),
             standing,
             is_object: false,
+            scope: request.namespace.clone(),
             is_truncated: diff.is_none_or(|diff| diff.truncated),
             unknown_content: request.unknown_content.clone(),
         })
@@ -246,6 +263,7 @@ impl Loader {
             },
             standing: Standing::Awaits,
             is_object: true,
+            scope: NamespacePath::root(),
             is_truncated: change.is_truncated,
             unknown_content: change.unknown_content,
         })
@@ -265,7 +283,9 @@ impl Loader {
     ) -> Option<(NodeConnection, Box<PublishRequestView>)> {
         let nodes = Box::pin(self.connect(connection, cluster)).await?;
         let id = RequestId::parse(&object.uid()?).ok()?;
-        let request = Box::pin(nodes.client.get_publish_request(&id)).await.ok()??;
+        let request = Box::pin(nodes.client.get_publish_request(&id)).await;
+        let request = request.map_err(|error| nodes.to_failure(&format!("read {}", object.name_any()), &error));
+        let request = or_warn(DETAILS, request)??;
         (request.digest.to_string() == status_digest(object)).then(|| (nodes, Box::new(request)))
     }
 
@@ -277,7 +297,8 @@ impl Loader {
         if let Some(known) = clusters.get(&key) {
             return known.clone();
         }
-        let nodes = Box::pin(NodeConnection::connect(connection, Some(cluster))).await.ok();
+        let nodes = Box::pin(NodeConnection::connect(connection, Some(cluster))).await;
+        let nodes = or_warn(DETAILS, nodes);
         clusters.insert(key, nodes.clone());
         nodes
     }

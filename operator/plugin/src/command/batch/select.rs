@@ -7,14 +7,14 @@ use std::collections::BTreeSet;
 
 use confman_api::client::RequestFilter;
 use confman_crds::{CONFIG_SET_LABEL, ConfigSet, PublishRequest, UNARCHIVED_REQUESTS};
-use futures::StreamExt as _;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 
-use super::{CONCURRENT_READS, RequestName, Selection};
+use super::{RequestName, Selection};
 use crate::backend::Backend;
 use crate::client::connection::{Connection, NamespacedObject};
 use crate::client::nodes::NodeConnection;
+use crate::concurrent;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::print_notice;
 use crate::request::{inbox, is_final, is_lost, is_submission_rejected, named};
@@ -55,9 +55,12 @@ fn by_name(name: &str) -> Wanted {
 
 async fn in_all_namespaces(connection: &Connection, selector: Option<&str>) -> Result<Vec<Wanted>, Failure> {
     let namespaces = Box::pin(namespaces_with_requests(connection)).await?;
-    let lists = futures::stream::iter(namespaces)
-        .map(|namespace| async move { Box::pin(list_open(connection, Some(namespace), selector)).await });
-    let lists: Vec<_> = lists.buffered(CONCURRENT_READS).collect().await;
+    let lists = concurrent::all(
+        namespaces
+            .into_iter()
+            .map(|it| list_open(connection, Some(it), selector)),
+    )
+    .await;
 
     let mut wanted = Vec::new();
     for list in lists {
@@ -104,8 +107,11 @@ async fn list_open(
     open.sort_by_key(|request| request.creation_timestamp().map(|created| created.0));
 
     if let Some(selector) = selector {
-        let mut matching = Box::pin(matching_uids::<PublishRequest>(&connection, selector)).await?;
-        matching.extend(Box::pin(matching_uids::<ConfigSet>(&connection, selector)).await?);
+        let (mut matching, sets) = tokio::try_join!(
+            Box::pin(matching_uids::<PublishRequest>(&connection, selector)),
+            Box::pin(matching_uids::<ConfigSet>(&connection, selector)),
+        )?;
+        matching.extend(sets);
         open.retain(|request| {
             let labelled = request.labels().get(CONFIG_SET_LABEL).or(request.metadata.uid.as_ref());
             labelled.is_some_and(|uid| matching.contains(uid))

@@ -3,16 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::ids::NamespacePath;
+use futures::TryStreamExt as _;
 use serde_json::json;
 
 use super::pair::Report;
 use crate::change::view::EffectiveView;
-use crate::client::nodes::collect_pages;
+use crate::client::nodes::NodeConnection;
+use crate::concurrent;
 use crate::contexts::Context;
 use crate::failure::{Failure, FailureKind};
 
 /// The namespaces below one side.
-pub(super) struct Descendants {
+struct Descendants {
     /// Those that the caller may read, by relative path.
     paths: BTreeMap<String, NamespacePath>,
     /// How many more there are.
@@ -20,23 +22,44 @@ pub(super) struct Descendants {
 }
 
 impl Descendants {
-    pub(super) async fn find(view: &EffectiveView) -> Result<Self, Failure> {
-        let (root, client) = (&view.path, &view.nodes.client);
-        let failed = |error| view.nodes.to_failure(&format!("read what is below {root}"), &error);
-        let all = collect_pages(async |paging| client.list_namespaces(&paging).await).await;
-        let below = all.map_err(failed)?.into_iter().filter(|it| it.path.is_below(root));
+    async fn find(nodes: &NodeConnection, root: &NamespacePath) -> Result<Self, Failure> {
+        let client = &nodes.client;
+        let failed = |error| nodes.to_failure(&format!("read what is below {root}"), &error);
+        let all = nodes.list_namespaces_within(root);
+        let (all, own) = tokio::try_join!(Box::pin(all), Box::pin(client.get_namespace(root))).map_err(failed)?;
+        let below = all.into_iter().filter(|it| it.path.is_below(root));
         let depth = root.segments().count();
         let relative = |path: &NamespacePath| path.segments().skip(depth).collect::<Vec<_>>().join("/");
-        let own = client.get_namespace(root).await.map_err(failed)?;
         Ok(Self {
             paths: below.map(|it| (relative(&it.path), it.path)).collect(),
             hidden: own.and_then(|it| it.effective?.hidden_descendants).unwrap_or(0),
         })
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    fn is_empty(&self) -> bool {
         self.paths.is_empty() && self.hidden == 0
     }
+}
+
+/// Returns whether there is a namespace below either of `roots`.
+pub(super) async fn exist(roots: &[(NodeConnection, NamespacePath); 2]) -> Result<bool, Failure> {
+    let [first, second] = roots.each_ref().map(|(nodes, path)| Descendants::find(nodes, path));
+    let sides = concurrent::both(first, second).await?;
+    Ok(!sides.iter().all(Descendants::is_empty))
+}
+
+/// Returns `None` if only one side has the namespace.
+async fn read_pair(
+    [from, to]: [&Context; 2],
+    [first, second]: [&EffectiveView; 2],
+    paths: [Option<&NamespacePath>; 2],
+) -> Result<Option<[EffectiveView; 2]>, Failure> {
+    let [Some(a), Some(b)] = paths else {
+        return Ok(None);
+    };
+    let a = from.read_permanent(EffectiveView::from_nodes(&first.nodes, a.clone()));
+    let b = to.read_permanent(EffectiveView::from_nodes(&second.nodes, b.clone()));
+    concurrent::both(a, b).await.map(Some)
 }
 
 /// Adds the descendants of `roots` to `report`. Returns the failure to end with if some of them cannot be read.
@@ -46,16 +69,21 @@ pub(super) async fn compare(
     roots: [&EffectiveView; 2],
 ) -> Result<Option<Failure>, Failure> {
     let ([from, to], [first, second]) = (contexts, roots);
-    let left = from.run(Descendants::find(first)).await?;
-    let right = to.run(Descendants::find(second)).await?;
+    let [left, right] = concurrent::both(
+        from.run(Descendants::find(&first.nodes, &first.path)),
+        to.run(Descendants::find(&second.nodes, &second.path)),
+    )
+    .await?;
     let labels = [from.label(first), to.label(second)];
 
+    let names: BTreeSet<_> = left.paths.keys().chain(right.paths.keys()).collect();
+    let paths_of = |name: &String| [left.paths.get(name), right.paths.get(name)];
+    let mut pairs = concurrent::in_order(names.iter().map(|name| read_pair(contexts, roots, paths_of(name))));
+
     let mut children = Vec::new();
-    for name in left.paths.keys().chain(right.paths.keys()).collect::<BTreeSet<_>>() {
-        let paths = [left.paths.get(name), right.paths.get(name)];
-        let mut child = if let [Some(a), Some(b)] = paths {
-            let a = Box::pin(from.read_permanent(EffectiveView::from_nodes(&first.nodes, a.clone()))).await?;
-            let b = Box::pin(to.read_permanent(EffectiveView::from_nodes(&second.nodes, b.clone()))).await?;
+    for &name in &names {
+        let paths = paths_of(name);
+        let mut child = if let Some([a, b]) = pairs.try_next().await?.flatten() {
             report.add_pair([from.label(&a), to.label(&b)], [&a, &b])?
         } else {
             let [a, b] = &labels;

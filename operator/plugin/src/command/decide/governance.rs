@@ -14,7 +14,7 @@ use crate::objects::conditions;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::write;
 use crate::request::details;
-use crate::request::outcome::{Decision, WaitStep, review_rejection, watch_until};
+use crate::request::outcome::{Decision, WaitStep, review_rejection, watch_from};
 
 /// Shows the loosening, prompts for confirmation, and submits a decision on exactly what was shown.
 pub(super) async fn run<K: Governed>(
@@ -45,12 +45,10 @@ pub(super) async fn run<K: Governed>(
     }
     let user = KubernetesUser::current(connection).await?;
     let digest_path = "/status/governance/digest";
-    write_review::<K>(connection, name, digest_path, digest, reviews, &user.name, input).await?;
+    let written = write_review::<K>(connection, name, digest_path, digest, reviews, &user.name, input).await?;
     let advice = format!("review {qualified_name}");
-    let outcome = watch_until(connection, name, &advice, Some(input.timeout), |current: &K| {
-        review_outcome(current, &user, input.decision, digest)
-    })
-    .await?;
+    let inspect = |current: &K| review_outcome(current, &user, input.decision, digest);
+    let outcome = Box::pin(watch_from(connection, written, &advice, Some(input.timeout), inspect)).await?;
     connection.print(&outcome.object, || outcome.message.clone() + "\n")
 }
 

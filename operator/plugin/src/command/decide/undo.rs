@@ -1,9 +1,11 @@
 //! `undo`: reverses a published request without a new review, within the undo window that its reviewers approved.
 
 use clap_complete::engine::ArgValueCandidates;
+use confman_api::digest::Digest;
+use confman_api::ids::RequestId;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::temporary::ActivationBody;
-use confman_crds::PublishRequest;
+use confman_crds::{ClusterRef, PublishRequest};
 use confman_translate::publishing;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -13,12 +15,13 @@ use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
+use crate::optional;
 use crate::output::suggestion::how_to_find_request;
 use crate::output::write;
 use crate::request::difference::RequestDiff;
 use crate::request::outcome::Decision;
 use crate::request::view::RequestView;
-use crate::request::{select, status_digest};
+use crate::request::{select, served, status_digest};
 
 /// Arguments of `undo`.
 #[derive(Clone, Debug, clap::Args)]
@@ -42,17 +45,41 @@ pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> R
     check_undo_window(&object)?;
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     Box::pin(check_object(connection, &object, &namespace, input)).await?;
+    let id = object.uid().unwrap_or_default();
     if input.prompt {
         let restored = RequestDiff::from_status(&object).inverse();
         write(&RequestView::from_object(&object, &namespace.spec.path, restored, Timestamp::now()).render())?;
+        Box::pin(print_served_for_object(
+            connection,
+            &namespace.spec.cluster_ref,
+            &id,
+            &digest,
+        ))
+        .await;
         if !prompt_yes_no(Decision::Undo, &name, &digest)? {
             return Err(FailureKind::Rejected.with_message("nothing was undone"));
         }
     }
     submit_decision(connection, &object, &digest, input).await?;
-    let id = object.uid().unwrap_or_default();
     Box::pin(carriers::print_for_object(connection, &namespace.spec.cluster_ref, &id)).await;
     Ok(())
+}
+
+pub(super) async fn print_served(nodes: &NodeConnection, request: &PublishRequestView) {
+    served::print(nodes.client.plan_undo(&request.id, request.digest)).await;
+}
+
+/// An undo through Kubernetes needs no access to the nodes, so this only warns without it.
+async fn print_served_for_object(connection: &Connection, cluster: &ClusterRef, id: &str, digest: &str) {
+    let connect = Box::pin(async {
+        let nodes = NodeConnection::connect(connection, Some(cluster)).await;
+        optional::or_warn(served::SUBJECT, nodes)
+    });
+    if let (Ok(id), Ok(digest)) = (RequestId::parse(id), Digest::parse(digest))
+        && let Some(nodes) = optional::in_time(served::SUBJECT, connect).await
+    {
+        Box::pin(served::print(nodes.client.plan_undo(&id, digest))).await;
+    }
 }
 
 fn check_undo_window(object: &PublishRequest) -> Result<(), Failure> {

@@ -4,8 +4,7 @@
 //! planned; a `Failure`, such as unreachable nodes, ends the command. The *permanent values* are the live values
 //! without temporary changes, such as an activation. A `ConfigMap` creates no request, and is left to `deploy`.
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
@@ -20,6 +19,7 @@ use confman_api::warning::Warning;
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest, PublishRequestSpec};
 use confman_translate::config_set::{self, WriteEffect};
 use confman_translate::{self as translate, changes, inheritance};
+use futures::TryStreamExt as _;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -27,8 +27,9 @@ use serde_json::value::RawValue;
 
 use super::deploy;
 use crate::change::publishing::PublishingFlags;
-use crate::client::connection::{Connection, Options};
+use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::concurrent;
 use crate::failure::{Failure, FailureKind};
 use crate::files::manifests;
 use crate::text::code_span;
@@ -94,61 +95,68 @@ impl ObjectPlan {
     }
 }
 
-pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Result<Vec<ObjectPlan>, Failure> {
+/// What the plan of one object needs to know about all the manifests.
+struct Overview<'a> {
+    /// The names of their `ConfigNamespace`s, which may be new.
+    config_namespaces: BTreeSet<&'a str>,
+    /// Checking requests must not need permission to read the `ConfigMap`s that lie next to them.
+    requires_config_maps: bool,
+}
+
+fn is_request(object: &Value) -> bool {
+    matches!(object["kind"].as_str(), Some("ConfigSet" | "PublishRequest"))
+}
+
+pub(super) async fn plan_manifests(connection: &Connection, paths: &[PathBuf]) -> Result<Vec<ObjectPlan>, Failure> {
     let objects = manifests::read_objects(paths)?;
-    let (mut plans, mut connections, mut nodes_by_cluster) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
-    let is_request = |object: &Value| matches!(object["kind"].as_str(), Some("ConfigSet" | "PublishRequest"));
-    // Checking requests must not need permission to read the ConfigMaps that lie next to them.
-    let requires_config_maps = !objects.iter().any(is_request);
+    let declared = objects.iter().filter(|object| object["kind"] == "ConfigNamespace");
+    let overview = Overview {
+        config_namespaces: declared.filter_map(|it| it["metadata"]["name"].as_str()).collect(),
+        requires_config_maps: !objects.iter().any(is_request),
+    };
 
-    for object in objects
-        .iter()
-        .filter(|object| is_request(object) || object["kind"] == "ConfigMap")
-    {
-        let text = |value: &Value| value.as_str().map(str::to_owned);
-        let namespace = manifests::namespace_of(object)
-            .or(options.namespace.as_deref())
-            .map(str::to_owned);
-        // Connections are reused, because opening one may run the kubeconfig's exec plugin.
-        let connection = match connections.entry(namespace.clone()) {
-            Entry::Occupied(open) => open.into_mut(),
-            Entry::Vacant(new) => new.insert(Connection::open(&Options {
-                namespace,
-                ..options.clone()
-            })?),
-        };
-
-        let mut planned = ObjectPlan {
-            kind: text(&object["kind"]).unwrap_or_default(),
-            name: text(&object["metadata"]["name"]).unwrap_or_default(),
-            ..ObjectPlan::default()
-        };
-        if !is_request(object) {
-            let found = Box::pin(deploy::plan(connection, object, requires_config_maps)).await?;
-            plans.extend(found.map(|found| ObjectPlan {
-                path: NamespacePath::parse(&found.path).ok(),
-                diff: found.diff,
-                errors: found.errors,
-                notes: found.notes,
-                ..planned
-            }));
-            continue;
-        }
-
-        match request_for_manifest(connection, object, &mut planned).await? {
-            Ok(Some(spec)) => dry_run(connection, &spec, &objects, &mut nodes_by_cluster, &mut planned).await?,
-            Ok(None) => {}
-            Err(error) => planned.errors.push(error),
-        }
-        plans.push(planned);
-    }
-
+    let wanted = objects.iter().filter(|it| is_request(it) || it["kind"] == "ConfigMap");
+    let planning = concurrent::in_order(wanted.map(|object| plan_object(connection, object, &overview)));
+    let plans: Vec<Option<ObjectPlan>> = planning.try_collect().await?;
+    let plans: Vec<ObjectPlan> = plans.into_iter().flatten().collect();
     if plans.is_empty() {
         return Err(FailureKind::NotFound.with_message(
             "the files have no ConfigSet, no PublishRequest and no adopted ConfigMap; -n chooses another namespace",
         ));
     }
     Ok(plans)
+}
+
+/// Returns `None` for a `ConfigMap` that is not adopted.
+async fn plan_object(
+    connection: &Connection,
+    object: &Value,
+    overview: &Overview<'_>,
+) -> Result<Option<ObjectPlan>, Failure> {
+    let connection = &connection.in_namespace(manifests::namespace_of(object));
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let mut planned = ObjectPlan {
+        kind: text(&object["kind"]),
+        name: text(&object["metadata"]["name"]),
+        ..ObjectPlan::default()
+    };
+    if !is_request(object) {
+        let found = Box::pin(deploy::plan(connection, object, overview.requires_config_maps)).await?;
+        return Ok(found.map(|found| ObjectPlan {
+            path: NamespacePath::parse(&found.path).ok(),
+            diff: found.diff,
+            errors: found.errors,
+            notes: found.notes,
+            ..planned
+        }));
+    }
+
+    match request_for_manifest(connection, object, &mut planned).await? {
+        Ok(Some(spec)) => dry_run(connection, &spec, overview, &mut planned).await?,
+        Ok(None) => {}
+        Err(error) => planned.errors.push(error),
+    }
+    Ok(Some(planned))
 }
 
 /// Parses a manifest. A spec field that the API server would reject as unknown is an error, because its values would
@@ -228,18 +236,16 @@ async fn request_for_manifest(
     }))
 }
 
-/// Fills `planned` from a dry run of `spec`. `objects` are all the manifests, which may bring the `ConfigNamespace`.
+/// Fills `planned` from a dry run of `spec`.
 async fn dry_run(
     connection: &Connection,
     spec: &RequestSpec,
-    objects: &[Value],
-    nodes_by_cluster: &mut BTreeMap<(String, String), NodeConnection>,
+    overview: &Overview<'_>,
     planned: &mut ObjectPlan,
 ) -> Result<(), Failure> {
     let name = &spec.namespace_ref;
     let Some(namespace) = connection.find::<ConfigNamespace>(name).await? else {
-        let mut objects = objects.iter();
-        if objects.any(|object| object["kind"] == "ConfigNamespace" && object["metadata"]["name"] == **name) {
+        if overview.config_namespaces.contains(name.as_str()) {
             let added = |change: KeyChange| {
                 let lines = changes::render_between(None, change.value.as_ref());
                 format!(" /{}\n{lines}", change.key.shown())
@@ -259,15 +265,7 @@ async fn dry_run(
 
     let path = NamespacePath::parse(&namespace.spec.path)
         .map_err(|error| FailureKind::Runtime.with_message(error.to_string()))?;
-    let cluster = &namespace.spec.cluster_ref;
-    let cluster_namespace = cluster
-        .namespace
-        .clone()
-        .unwrap_or_else(|| connection.namespace.clone());
-    let nodes = match nodes_by_cluster.entry((cluster_namespace, cluster.name.clone())) {
-        Entry::Occupied(known) => known.into_mut(),
-        Entry::Vacant(new) => new.insert(NodeConnection::connect(connection, Some(cluster)).await?),
-    };
+    let nodes = &NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
 
     planned.path = Some(path.clone());
     let what = format!("plan {}", planned.name);

@@ -8,13 +8,20 @@ use serde_json::Value;
 
 use super::finding::Finding;
 use crate::client::connection::Connection;
+use crate::concurrent;
+use crate::failure::kube_failure;
+use crate::optional::or_warn;
+
+const FINDINGS: &str = "findings on Argo CD";
 
 pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) -> Vec<Finding> {
     let mut findings = Vec::new();
     let projections = objects.iter().flat_map(|object| &object.spec.projections);
-    for projection in projections.filter(|projection| projection.accept_deploys == Some(true)) {
-        let name = &projection.config_map_name;
-        for application in find_applications(connection, name).await.unwrap_or_default() {
+    let accepting = projections.filter(|projection| projection.accept_deploys == Some(true));
+    let names: Vec<_> = accepting.map(|projection| &projection.config_map_name).collect();
+    let found = concurrent::all(names.iter().map(|name| find_applications(connection, name))).await;
+    for (name, applications) in names.into_iter().zip(found) {
+        for application in applications.unwrap_or_default() {
             if ignores_content(&application.data, &connection.namespace, name) {
                 let message = format!(
                     "Application {} ignores the content of ConfigMap {name}, so Argo CD does not deploy its edits",
@@ -33,7 +40,8 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
 
 async fn find_applications(connection: &Connection, config_map: &str) -> Option<Vec<DynamicObject>> {
     let maps = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
-    let map = maps.get_metadata(config_map).await.ok()?;
+    let failed = |error: kube::Error| kube_failure(&format!("find the Application of {config_map}"), &error);
+    let map = or_warn(FINDINGS, maps.get_metadata(config_map).await.map_err(failed))?;
     let tracking = map.annotations().get("argocd.argoproj.io/tracking-id");
     let tracking = tracking.or_else(|| map.labels().get("app.kubernetes.io/instance"))?;
     // Both begin with `NAME` or `NAMESPACE_NAME`.
@@ -41,7 +49,7 @@ async fn find_applications(connection: &Connection, config_map: &str) -> Option<
     let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("argoproj.io", "v1alpha1", "Application"));
     let api = Api::<DynamicObject>::all_with(connection.client.clone(), &resource);
     let params = ListParams::default().fields(&format!("metadata.name={name}"));
-    api.list(&params).await.ok().map(|list| list.items)
+    or_warn(FINDINGS, api.list(&params).await.map_err(failed)).map(|list| list.items)
 }
 
 fn ignores_content(application: &Value, namespace: &str, name: &str) -> bool {

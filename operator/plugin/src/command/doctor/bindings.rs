@@ -8,7 +8,7 @@ use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 use confman_crds::{ConfigNamespace, WorkloadKind, WorkloadRef};
 use confman_translate::cluster_roles::{DEPLOYS_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE};
 use confman_translate::kubectl::bind_role_command;
-use futures::{StreamExt as _, TryStreamExt as _};
+use futures::TryStreamExt as _;
 use k8s_openapi::api::authorization::v1::{LocalSubjectAccessReview, SubjectAccessReviewSpec};
 use kube::api::PostParams;
 use kube::{Api, ResourceExt as _};
@@ -16,11 +16,10 @@ use kube::{Api, ResourceExt as _};
 use super::finding::Finding;
 use super::rbac::{Permission, resource_attributes};
 use crate::client::connection::Connection;
+use crate::concurrent;
 use crate::failure::kube_failure;
 use crate::objects::installation;
 use crate::rbac::TEAM_ROLES;
-
-const CONCURRENT_REVIEWS: usize = 8;
 
 /// For each subject and `ClusterRole`: a permission that shows whether they have it, and the object's name if any.
 type Needs = BTreeMap<(Principal, &'static str), (Permission, Option<String>)>;
@@ -42,11 +41,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
                 let allowed = is_allowed(connection, &subject, permission, name.as_deref()).await;
                 allowed.map(|allowed| (!allowed).then_some((subject, role)))
             });
-    let missing: Vec<_> = match futures::stream::iter(reviews)
-        .buffered(CONCURRENT_REVIEWS)
-        .try_collect()
-        .await
-    {
+    let missing: Vec<_> = match concurrent::in_order(reviews).try_collect().await {
         Ok(missing) => missing,
         Err(kube::Error::Api(status)) if status.code == 403 => {
             let why = "roles of the team and the operator: only the Kubernetes namespace's admins can check them";
@@ -136,8 +131,8 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal, admission: &Principa
             );
         }
 
-        for (held, subject) in kubernetes_subjects(object) {
-            for (minimum, role) in TEAM_ROLES.into_iter().filter(|(minimum, _)| held >= *minimum) {
+        for (granted, subject) in kubernetes_subjects(object) {
+            for (minimum, role) in TEAM_ROLES.into_iter().filter(|(minimum, _)| granted >= *minimum) {
                 let proof = match minimum {
                     Role::Viewer | Role::SecretReader | Role::Editor => {
                         (("create", "publishrequests.confman.io"), None)
@@ -191,7 +186,7 @@ async fn is_allowed(
     let mut groups = vec!["system:authenticated".to_owned()];
     let user = match subject.kind {
         PrincipalKind::Group => {
-            groups.push(subject.name.clone());
+            groups.push(subject.name.to_string());
             None
         }
         PrincipalKind::ServiceAccount => {
@@ -202,7 +197,7 @@ async fn is_allowed(
             ]);
             Some(format!("system:serviceaccount:{namespace}:{name}"))
         }
-        PrincipalKind::User | PrincipalKind::ApiKey => Some(subject.name.clone()),
+        PrincipalKind::User | PrincipalKind::ApiKey => Some(subject.name.to_string()),
     };
     let mut review = LocalSubjectAccessReview {
         spec: SubjectAccessReviewSpec {

@@ -7,9 +7,11 @@ use confman_api::ids::ConfigKey;
 use confman_crds::ConfmanCluster;
 use confman_formats::write::Layout;
 use confman_formats::write::dotenv::Dialect;
+use futures::StreamExt as _;
 
 use super::finding::Finding;
 use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::concurrent;
 use crate::text::comma_separated;
 
 const CHECK_NAME: &str = "collisions";
@@ -28,9 +30,12 @@ pub(super) async fn check(nodes: Option<&NodeConnection>, cluster: &ConfmanClust
     };
 
     let mut findings = Vec::new();
-    for path in listed.iter().map(|it| &it.path) {
-        let Ok(values) = collect_pages(async |paging| nodes.client.list_masked_values(path, &paging).await).await
-        else {
+    let mut views = concurrent::in_order(listed.iter().map(|it| async move {
+        let values = collect_pages(async |paging| nodes.client.list_masked_values(&it.path, &paging).await).await;
+        (&it.path, values)
+    }));
+    while let Some((path, values)) = views.next().await {
+        let Ok(values) = values else {
             findings.push(Finding::skipped(CHECK_NAME, format!("{path} cannot be read")));
             continue;
         };

@@ -56,12 +56,12 @@ impl Finding {
         Self::new(check, Status::Failed, message)
     }
 
-    /// Creates a failed finding. The first line of the failure's message becomes the message, and any further lines the
-    /// fix.
+    /// Creates a failed finding, whose fix is the failure's advice.
     pub(super) fn from_failure(check: &'static str, failure: &Failure) -> Self {
-        match failure.message.split_once('\n') {
-            Some((message, fix)) => Self::failed(check, message).with_fix(fix),
-            None => Self::failed(check, &failure.message),
+        let finding = Self::failed(check, failure.cause());
+        match failure.advice() {
+            Some(fix) => finding.with_fix(fix),
+            None => finding,
         }
     }
 

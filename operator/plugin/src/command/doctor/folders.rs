@@ -7,6 +7,7 @@ use confman_api::warning::Warning;
 
 use super::finding::Finding;
 use crate::client::nodes::NodeConnection;
+use crate::concurrent;
 
 const CHECK_NAME: &str = "folders";
 
@@ -15,12 +16,11 @@ pub(super) async fn check(nodes: &NodeConnection, namespaces: &[NamespaceView]) 
     let mut findings = Vec::new();
     // Both namespaces may report the same folder.
     let mut messages = BTreeSet::new();
-    for listed in namespaces {
-        if !ancestors.contains(&listed.path) {
-            continue;
-        }
-        // A listing reads no keys, so it lacks these warnings.
-        let Ok(namespace) = nodes.client.get_namespace(&listed.path).await else {
+    let parents = namespaces.iter().filter(|listed| ancestors.contains(&listed.path));
+    // A listing reads no keys, so it lacks these warnings.
+    let views = concurrent::all(parents.clone().map(|it| nodes.client.get_namespace(&it.path))).await;
+    for (listed, view) in parents.zip(views) {
+        let Ok(namespace) = view else {
             findings.push(Finding::skipped(CHECK_NAME, format!("{} cannot be read", listed.path)));
             continue;
         };

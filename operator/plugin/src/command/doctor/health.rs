@@ -7,13 +7,20 @@ use super::finding::{Finding, Status};
 use crate::client::nodes::NodeConnection;
 use crate::health::node::OPERATOR;
 use crate::health::{Check, Level, backups, node};
+use crate::optional::answer_or_warn;
 
 pub(super) async fn check(nodes: Option<&NodeConnection>, cluster: &ConfmanCluster) -> Vec<Finding> {
     let (health, status) = match nodes {
-        Some(nodes) => (
-            Box::pin(nodes.client.check_readiness(false)).await.ok(),
-            Box::pin(nodes.client.get_cluster_status()).await.ok(),
-        ),
+        Some(nodes) => {
+            let (health, status) = tokio::join!(
+                Box::pin(nodes.client.check_readiness(false)),
+                Box::pin(nodes.client.get_cluster_status()),
+            );
+            (
+                answer_or_warn("findings on the nodes' health", health),
+                answer_or_warn("findings on backups", status),
+            )
+        }
         None => (None, None),
     };
 

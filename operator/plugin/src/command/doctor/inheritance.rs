@@ -1,6 +1,6 @@
 //! Checks that a namespace's rules can be met, and that a change in an ancestor cannot bypass its approvals or freeze.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::ids::NamespacePath;
 use confman_api::namespace::{Workflow, WorkflowSettings};
@@ -8,33 +8,24 @@ use confman_api::namespaces::{EffectiveSettingsView, NamespaceView};
 use serde_json::json;
 
 use super::finding::Finding;
-use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::nodes::NodeConnection;
 use crate::objects::deploys::find_deploying_ancestor;
 use crate::output::suggestion::shell_quote;
 
-const CHECK_NAME: &str = "protect-inherited";
+pub(super) const CHECK_NAME: &str = "protect-inherited";
 const MAX_WARNINGS: usize = 10;
 
 /// The namespaces that the caller may read, with their effective settings.
 type ReadableNamespaces<'a> = BTreeMap<&'a NamespacePath, (&'a NamespaceView, &'a EffectiveSettingsView)>;
 
-pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
-    let Some(nodes) = nodes else {
-        return vec![Finding::skipped(CHECK_NAME, "this check needs the nodes")];
-    };
-    match collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await {
-        Ok(namespaces) => {
-            let mut findings = check_namespaces(&namespaces);
-            findings.extend(unmeetable_rules(&namespaces));
-            findings.extend(Box::pin(super::folders::check(nodes, &namespaces)).await);
-            findings.extend(Box::pin(super::deploys::check(nodes, &namespaces)).await);
-            findings
-        }
-        Err(_) => vec![Finding::skipped(
-            CHECK_NAME,
-            "the nodes do not list the config namespaces for you",
-        )],
-    }
+pub(super) async fn check(nodes: &NodeConnection, namespaces: &[NamespaceView]) -> Vec<Finding> {
+    let (folders, deploys) = tokio::join!(
+        Box::pin(super::folders::check(nodes, namespaces)),
+        Box::pin(super::deploys::check(nodes, namespaces)),
+    );
+    let mut findings = check_namespaces(namespaces);
+    findings.extend(unmeetable_rules(namespaces).chain(folders).chain(deploys));
+    findings
 }
 
 fn unmeetable_rules(namespaces: &[NamespaceView]) -> impl Iterator<Item = Finding> {
@@ -89,13 +80,13 @@ pub(super) fn find_newly_protected(namespaces: &[NamespaceView]) -> Vec<&Namespa
 /// Warns about each namespace whose rules an inherited value could bypass. Skips the descendants of a reported
 /// namespace, since its fix covers them too.
 fn check_unprotected(readable: &ReadableNamespaces<'_>) -> Vec<Finding> {
-    let (mut paths, mut findings) = (Vec::<&NamespacePath>::new(), Vec::new());
+    let (mut paths, mut findings) = (BTreeSet::<&str>::new(), Vec::new());
     for (path, (view, effective)) in readable {
-        if effective.protect_inherited == Some(true) || paths.iter().any(|above| path.is_below(above)) {
+        if effective.protect_inherited == Some(true) || path.self_and_ancestor_strs().any(|it| paths.contains(it)) {
             continue;
         }
         if let Some(gap) = protection_gap(view, effective, readable) {
-            paths.push(path);
+            paths.insert(path.as_str());
             let message = format!("{path} {gap}; workflow.protectInherited is off");
             findings.push(Finding::warning(CHECK_NAME, message).with_fix(fix_command(view)));
         }

@@ -8,6 +8,7 @@ use super::finding::{Finding, Status, find_condition};
 use crate::client::connection::Connection;
 use crate::failure::{Failure, kube_failure};
 use crate::objects::installation::{DEPLOYMENTS, list_deployments};
+use crate::optional::or_warn;
 
 const REQUIRED_CRDS: [&str; 5] = [
     "confmanclusters",
@@ -111,7 +112,9 @@ async fn check_request_ttl(cluster: &ConfmanCluster, connection: &Connection) ->
 
 /// Counts the requests without reading them. `None` if the caller may not list them.
 async fn count_requests(api: Api<PublishRequest>) -> Option<i64> {
-    let page = api.list_metadata(&ListParams::default().limit(1)).await.ok()?;
+    let page = api.list_metadata(&ListParams::default().limit(1)).await;
+    let page = page.map_err(|error| kube_failure("count the PublishRequests", &error));
+    let page = or_warn("findings on finished requests", page)?;
     Some(i64::from(!page.items.is_empty()) + page.metadata.remaining_item_count.unwrap_or(0))
 }
 

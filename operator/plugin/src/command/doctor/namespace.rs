@@ -5,8 +5,9 @@
 //! disconnected workload, which no kill switch would reach.
 //!
 //! Each `check_` function for one object looks for one kind of obstacle. `check_status` reports any stall that the
-//! others do not explain. A *hold* keeps `ConfigMap`s as they are after a restore, and a *move* takes an onboarded
-//! workload to a new path.
+//! others do not explain.
+
+use std::collections::BTreeSet;
 
 use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, Projection};
@@ -25,15 +26,20 @@ use crate::objects::conditions::{find, find_true};
 use crate::objects::delegation;
 use crate::objects::held::{self, Hold};
 use crate::objects::ownership::is_review_off;
+use crate::optional::or_warn;
 use crate::output::suggestion::shell_quote;
 
 pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>, is_strict: bool) -> Vec<Finding> {
+    let (holds, of_objects) = tokio::join!(
+        Box::pin(held::list(connection, cluster.as_slice())),
+        Box::pin(check_objects(connection, cluster, is_strict)),
+    );
     let mut findings = Vec::new();
-    for hold in Box::pin(held::list(connection, cluster.as_slice())).await {
+    for hold in holds {
         findings
             .push(Finding::warning("held", hold.describe()).with_fix(format!("a root admin runs: {}", hold.command)));
     }
-    findings.extend(Box::pin(check_objects(connection, cluster, is_strict)).await);
+    findings.extend(of_objects);
     findings
 }
 
@@ -81,7 +87,7 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
         findings.extend(check_values(object));
     }
 
-    let recovering: Vec<_> = objects
+    let recovering: BTreeSet<_> = objects
         .iter()
         .filter(|it| Hold::of(it).is_some())
         .map(kube::ResourceExt::name_any)
@@ -91,11 +97,15 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
         findings.push(Finding::ok("config-namespaces", message));
     }
 
-    findings.extend(bindings::check(connection, &objects).await);
-    findings.extend(Box::pin(argo_cd::check(connection, &objects)).await);
-    findings.extend(workloads::check(connection, &objects).await);
+    let (of_bindings, of_argo_cd, of_workloads, sets) = tokio::join!(
+        Box::pin(bindings::check(connection, &objects)),
+        Box::pin(argo_cd::check(connection, &objects)),
+        Box::pin(workloads::check(connection, &objects)),
+        Box::pin(connection.list::<ConfigSet>()),
+    );
+    findings.extend(of_bindings.into_iter().chain(of_argo_cd).chain(of_workloads));
 
-    let mut sets = connection.list::<ConfigSet>().await.unwrap_or_default();
+    let mut sets = or_warn("findings on ConfigSets", sets).unwrap_or_default();
     // During a hold it is the cluster that is behind, so the advice on drift would be wrong.
     sets.retain(|set| {
         let drifted = set
@@ -151,7 +161,7 @@ fn check_stamp(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Op
         find_true(object.governance_state().conditions, "Stalled"),
     );
     let finding = if let Some(stalled) = stalled.filter(|_| stamp::is_refused(object)) {
-        // The rest of the message repeats the fix.
+        // The rest of the message repeats the fix. A condition has no field for the cause alone.
         let cause = stalled.message.split(". ").next().unwrap_or_default();
         Finding::warning("stamp", format!("ConfigNamespace {name}: {cause}"))
     } else {

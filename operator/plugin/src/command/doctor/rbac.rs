@@ -2,16 +2,16 @@
 
 use confman_api::principal::Principal;
 use confman_crds::ConfmanCluster;
-use confman_translate::cluster_roles::{EDIT_ROLE, REVIEWER_ROLE, VIEW_ROLE};
+use confman_translate::cluster_roles::{EDIT_ROLE, REACH_NODES_ROLE, REVIEWER_ROLE, VIEW_ROLE};
 use confman_translate::kubectl::bind_role_command;
-use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
-use kube::api::PostParams;
-use kube::{Api, ResourceExt as _};
+use futures::future::try_join_all;
+use k8s_openapi::api::authorization::v1::ResourceAttributes;
+use kube::ResourceExt as _;
 
 use super::finding::{Finding, Status};
 use crate::client::connection::Connection;
 use crate::client::user::KubernetesUser;
-use crate::failure::{Failure, kube_failure};
+use crate::failure::Failure;
 use crate::objects::ownership;
 use crate::rbac::NEW_ROLE_DELAY;
 
@@ -66,7 +66,7 @@ const PORT_FORWARD_REQUIREMENT: Requirement = Requirement {
         ("get", "pods/portforward"),
         ("create", "pods/portforward"),
     ],
-    role: "confman-reach-nodes",
+    role: REACH_NODES_ROLE,
     status_if_missing: Status::Failed,
 };
 
@@ -84,14 +84,9 @@ async fn check_permissions(
     cluster: Option<&ConfmanCluster>,
     caller: &Principal,
 ) -> Result<Vec<Finding>, Failure> {
-    let mut findings = Vec::new();
-    for requirement in &NAMESPACE_REQUIREMENTS {
-        findings.push(
-            requirement
-                .check(connection, caller, &connection.namespace, None)
-                .await?,
-        );
-    }
+    let checks = NAMESPACE_REQUIREMENTS.iter();
+    let checks = checks.map(|requirement| requirement.check(connection, caller, &connection.namespace, None));
+    let mut findings = try_join_all(checks).await?;
 
     if connection.options.namespace.is_none() && findings.iter().all(|finding| finding.status != Status::Ok) {
         let message = format!(
@@ -144,19 +139,20 @@ impl Requirement {
         name: Option<&str>,
     ) -> Result<Finding, Failure> {
         let Self { check, task, role, .. } = *self;
-        for permission in self.permissions {
-            if !is_allowed(connection, *permission, Some(namespace), name).await? {
-                let mut fix = bind_role_command(namespace, role, caller);
-                if self.status_if_missing == Status::Warning {
-                    fix.insert_str(0, "only if that is your task: ");
-                } else if role == PORT_FORWARD_REQUIREMENT.role {
-                    fix = format!("{NEW_ROLE_DELAY}; otherwise: {fix}");
-                }
-                let message = format!("you may not {task} in {namespace}");
-                return Ok(Finding::new(check, self.status_if_missing, message).with_fix(fix));
-            }
+        let permissions = self.permissions.iter();
+        let allowed = try_join_all(permissions.map(|it| is_allowed(connection, *it, Some(namespace), name))).await?;
+        if !allowed.contains(&false) {
+            return Ok(Finding::ok(check, format!("you may {task} in {namespace}")));
         }
-        Ok(Finding::ok(check, format!("you may {task} in {namespace}")))
+
+        let mut fix = bind_role_command(namespace, role, caller);
+        if self.status_if_missing == Status::Warning {
+            fix.insert_str(0, "only if that is your task: ");
+        } else if role == PORT_FORWARD_REQUIREMENT.role {
+            fix = format!("{NEW_ROLE_DELAY}; otherwise: {fix}");
+        }
+        let message = format!("you may not {task} in {namespace}");
+        Ok(Finding::new(check, self.status_if_missing, message).with_fix(fix))
     }
 }
 
@@ -184,15 +180,5 @@ async fn is_allowed(
     namespace: Option<&str>,
     name: Option<&str>,
 ) -> Result<bool, Failure> {
-    let review = SelfSubjectAccessReview {
-        spec: SelfSubjectAccessReviewSpec {
-            resource_attributes: Some(resource_attributes(permission, namespace, name)),
-            non_resource_attributes: None,
-        },
-        ..SelfSubjectAccessReview::default()
-    };
-    let api = Api::all(connection.client.clone());
-    let response = api.create(&PostParams::default(), &review).await;
-    let response = response.map_err(|error| kube_failure("check your permissions", &error))?;
-    Ok(response.status.is_some_and(|status| status.allowed))
+    Box::pin(connection.is_allowed(resource_attributes(permission, namespace, name))).await
 }

@@ -1,29 +1,21 @@
 //! Finds rollouts that no operator moves, because their `ConfigNamespace` was deleted. Only the nodes still know them.
 
 use confman_api::ids::NamespacePath;
+use confman_api::namespaces::NamespaceView;
 
 use super::finding::Finding;
-use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::nodes::NodeConnection;
+use crate::concurrent;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 
-const CHECK_NAME: &str = "rollouts";
+pub(super) const CHECK_NAME: &str = "rollouts";
 
-pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
-    let Some(nodes) = nodes else {
-        return vec![Finding::skipped(CHECK_NAME, "this check needs the nodes")];
-    };
-    let Ok(namespaces) = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await else {
-        return vec![Finding::skipped(
-            CHECK_NAME,
-            "the nodes do not list the config namespaces for you",
-        )];
-    };
-    let mut findings = Vec::new();
-    for namespace in &namespaces {
-        if !namespace.settings.rollout_settings().is_empty() {
-            findings.extend(check_rollout(nodes, &namespace.path).await);
-        }
-    }
+pub(super) async fn check(nodes: &NodeConnection, namespaces: &[NamespaceView]) -> Vec<Finding> {
+    let owners = namespaces
+        .iter()
+        .filter(|it| !it.settings.rollout_settings().is_empty());
+    let checked = concurrent::all(owners.map(|owner| check_rollout(nodes, &owner.path))).await;
+    let mut findings: Vec<_> = checked.into_iter().flatten().collect();
     if findings.is_empty() {
         findings.push(Finding::ok(
             CHECK_NAME,

@@ -6,27 +6,18 @@ use confman_api::namespaces::NamespaceView;
 use confman_api::warning::Warning;
 
 use super::finding::Finding;
-use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::nodes::NodeConnection;
+use crate::concurrent;
 
-const CHECK_NAME: &str = "schemas";
+pub(super) const CHECK_NAME: &str = "schemas";
 
-pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
-    let Some(nodes) = nodes else {
-        return vec![Finding::skipped(CHECK_NAME, "this check needs the nodes")];
-    };
-    let Ok(namespaces) = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await else {
-        return vec![Finding::skipped(
-            CHECK_NAME,
-            "the nodes do not list the config namespaces for you",
-        )];
-    };
+pub(super) async fn check(nodes: &NodeConnection, namespaces: &[NamespaceView]) -> Vec<Finding> {
+    let bound = namespaces.iter().filter(|it| it.settings.governance.schema.is_some());
+    // A listing does not compile schemas, so it lacks their warnings.
+    let views = concurrent::all(bound.clone().map(|it| nodes.client.get_namespace(&it.path))).await;
     let mut findings = Vec::new();
-    for listed in &namespaces {
-        if listed.settings.governance.schema.is_none() {
-            continue;
-        }
-        // A listing does not compile schemas, so it lacks their warnings.
-        match nodes.client.get_namespace(&listed.path).await {
+    for (listed, view) in bound.zip(views) {
+        match view {
             Ok(namespace) => findings.extend(namespace.iter().flat_map(check_namespace)),
             Err(_) => findings.push(Finding::skipped(CHECK_NAME, format!("{} cannot be read", listed.path))),
         }
@@ -43,6 +34,7 @@ pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
 fn check_namespace(namespace: &NamespaceView) -> Vec<Finding> {
     let mut findings = Vec::new();
     for warning in namespace.effective.iter().flat_map(|effective| &effective.warnings) {
+        // The API has no field for the advice, which ends the message.
         let (problem, advice) = warning
             .message
             .rsplit_once("; ")

@@ -8,9 +8,12 @@ use confman_api::ids::NamespacePath;
 use confman_api::namespace::Governance;
 use confman_api::principal::{Principal, PrincipalKind};
 use confman_crds::ConfmanCluster;
+use futures::StreamExt as _;
 
 use super::finding::Finding;
 use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::concurrent;
+use crate::optional::answer_or_warn;
 use crate::text::comma_separated;
 
 const CHECK_NAME: &str = "secret-readers";
@@ -40,7 +43,7 @@ pub(super) async fn check(nodes: Option<&NodeConnection>, cluster: &ConfmanClust
     let namespaces: Namespaces<'_> = listed.iter().map(|it| (&it.path, &it.settings.governance)).collect();
 
     // Only root admins may read the identity settings. Without them, every user counts as a person.
-    let identity = nodes.client.get_identity().await.ok();
+    let identity = answer_or_warn("findings on machine users", nodes.client.get_identity().await);
     let is_machine = |subject: &Principal| {
         matches!(subject.kind, PrincipalKind::ServiceAccount | PrincipalKind::ApiKey)
             || (subject.kind == PrincipalKind::User
@@ -50,8 +53,12 @@ pub(super) async fn check(nodes: Option<&NodeConnection>, cluster: &ConfmanClust
     };
 
     let (mut findings, mut paths_by_losers) = (Vec::new(), BTreeMap::<Losers, Vec<&NamespacePath>>::new());
-    for path in listed.iter().map(|it| &it.path) {
-        match collect_pages(async |paging| nodes.client.list_masked_values(path, &paging).await).await {
+    let mut views = concurrent::in_order(listed.iter().map(|it| async move {
+        let values = collect_pages(async |paging| nodes.client.list_masked_values(&it.path, &paging).await).await;
+        (&it.path, values)
+    }));
+    while let Some((path, values)) = views.next().await {
+        match values {
             Ok(values) if values.iter().any(|value| value.sensitive) => {
                 let losers = find_losers(&namespaces, path, is_machine);
                 paths_by_losers.entry(losers).or_default().push(path);
@@ -81,7 +88,7 @@ fn find_losers(namespaces: &Namespaces<'_>, path: &NamespacePath, is_machine: im
                 viewers.extend(subjects);
             }
         }
-        is_inherited &= governance.inherit;
+        is_inherited &= governance.gets_roles_from_above();
     }
 
     let mut losers = Losers::default();

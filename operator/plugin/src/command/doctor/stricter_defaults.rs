@@ -14,6 +14,7 @@ use confman_translate::cluster_governance;
 use super::finding::{Finding, find_condition};
 use super::inheritance::find_newly_protected;
 use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::optional::{answer_or_warn, or_warn};
 use crate::text::comma_separated;
 
 const VERSION: u16 = Feature::OnlyPeopleApprove.version();
@@ -28,14 +29,16 @@ pub(super) async fn check(nodes: Option<&NodeConnection>, cluster: &ConfmanClust
 
     // Only root admins can read the settings in force.
     let lacks_preset = find_condition(cluster, "IdentityRules").is_some_and(|it| it.reason == "LegacyRules");
-    if let Ok(identity) = Box::pin(nodes.client.get_identity()).await {
+    let identity = Box::pin(nodes.client.get_identity()).await;
+    if let Some(identity) = answer_or_warn("findings on the identity settings", identity) {
         governance.identity = identity;
     } else if !lacks_preset {
         governance.identity = governance.identity.with_defaults();
     }
 
     let namespaces = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await;
-    let namespaces = namespaces.unwrap_or_default();
+    let namespaces = namespaces.map_err(|error| nodes.to_failure("list the config namespaces", &error));
+    let namespaces = or_warn("findings on cluster version 10", namespaces).unwrap_or_default();
     let findings = check_people(&governance, &namespaces).into_iter();
     findings.chain(check_protection(&namespaces)).collect()
 }

@@ -4,20 +4,26 @@ use std::collections::BTreeSet;
 
 use confman_api::client::ClientError;
 use confman_api::ids::NamespacePath;
+use confman_api::namespaces::NamespaceView;
 use confman_api::readers::{ReaderScope, ReaderView, ReadersView};
 use confman_crds::ConfmanCluster;
 use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::finding::Finding;
-use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::nodes::NodeConnection;
+use crate::concurrent;
 
 const CHECK_NAME: &str = "plain-http";
 const MAX_NAMED_READERS: usize = 10;
 /// Each list of readers asks every node.
 const MAX_LISTS: usize = 20;
 
-pub(super) async fn check(nodes: Option<&NodeConnection>, cluster: &ConfmanCluster) -> Finding {
+pub(super) async fn check(
+    nodes: Option<&NodeConnection>,
+    namespaces: &[NamespaceView],
+    cluster: &ConfmanCluster,
+) -> Finding {
     let Some(status) = cluster.status.as_ref().filter(|status| status.serves_plain_http()) else {
         return Finding::ok(CHECK_NAME, "plain HTTP is closed");
     };
@@ -31,24 +37,26 @@ pub(super) async fn check(nodes: Option<&NodeConnection>, cluster: &ConfmanClust
     let Some(nodes) = nodes else {
         return Finding::skipped(CHECK_NAME, "plain HTTP is open; finding its readers needs the nodes");
     };
-    match list_readers(nodes).await {
+    match list_readers(nodes, namespaces).await {
         Ok(lists) if !lists.is_empty() => check_readers(&lists, endpoint, &close_command(cluster)),
         Ok(_) | Err(_) => Finding::skipped(CHECK_NAME, "plain HTTP is open; the nodes do not list readers for you"),
     }
 }
 
 /// Lists the readers below each of the topmost namespaces that the caller may read.
-async fn list_readers(nodes: &NodeConnection) -> Result<Vec<ReadersView>, ClientError> {
-    let namespaces = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await?;
+async fn list_readers(nodes: &NodeConnection, namespaces: &[NamespaceView]) -> Result<Vec<ReadersView>, ClientError> {
     let mut paths: Vec<&NamespacePath> = namespaces.iter().map(|view| &view.path).collect();
     paths.sort_by_key(|path| path.as_str().len());
-    let mut lists: Vec<ReadersView> = Vec::new();
+    let mut topmost: Vec<&NamespacePath> = Vec::new();
     for path in paths {
-        if lists.len() < MAX_LISTS && !lists.iter().any(|list| path.is_below(&list.namespace)) {
-            lists.push(nodes.client.readers(path, ReaderScope::Descendants).await?);
+        if topmost.len() < MAX_LISTS && !topmost.iter().any(|above| path.is_below(above)) {
+            topmost.push(path);
         }
     }
-    Ok(lists)
+    let lists = topmost
+        .into_iter()
+        .map(|path| nodes.client.readers(path, ReaderScope::Descendants));
+    concurrent::all(lists).await.into_iter().collect()
 }
 
 fn close_command(cluster: &ConfmanCluster) -> String {
@@ -121,7 +129,7 @@ mod tests {
             let cluster = json!({"metadata": {"name": "demo"}, "spec": {"rootAdmins": ["user:ada"]},
                 "status": {"endpoint": endpoint, "tlsEndpoint": "https://demo:8443"}});
             let cluster: ConfmanCluster = serde_json::from_value(cluster).expect("a cluster");
-            let finding = Box::pin(check(None, &cluster)).await;
+            let finding = Box::pin(check(None, &[], &cluster)).await;
             let finding = json!(finding);
             assert!(finding["message"].to_string().contains(expected), "{finding}");
         }

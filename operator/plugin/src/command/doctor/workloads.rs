@@ -13,12 +13,15 @@ use kube::{Api, ResourceExt as _};
 use super::finding::Finding;
 use crate::client::connection::Connection;
 use crate::command::onboard::{deployer_obstacle, label_command};
+use crate::concurrent;
 use crate::failure::kube_failure;
 use crate::objects::canary_limits;
 use crate::objects::workloads::is_uninstalled;
+use crate::optional::or_warn;
 use crate::output::suggestion::shell_quote;
 
 const CHECK_NAME: &str = "workloads";
+const CANARY_FINDINGS: &str = "findings on the canaries of deploys";
 
 /// How a workload gets a change.
 enum Delivery {
@@ -59,13 +62,15 @@ fn list_workloads(object: &ConfigNamespace) -> Vec<(WorkloadRef, Delivery)> {
 pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) -> Vec<Finding> {
     let (mut findings, mut has_workloads) = (Vec::new(), false);
     let mut limits = Vec::new();
-    for object in objects {
-        let listed = list_workloads(object);
+    let lists: Vec<_> = objects.iter().map(list_workloads).collect();
+    let reads = concurrent::all(lists.iter().flatten().map(|(workload, _)| get(connection, workload)));
+    let (results, of_deploys) = tokio::join!(reads, Box::pin(check_deploys(connection, objects)));
+    let mut results = results.into_iter();
+    for (object, listed) in objects.iter().zip(&lists) {
         let note = canary_limits::without_metric_check(&object.spec.path, Some(object)).filter(|_| !listed.is_empty());
         limits.extend(note.map(|note| Finding::ok("canary", note)));
-        for (workload, delivery) in &listed {
+        for ((workload, delivery), result) in listed.iter().zip(results.by_ref()) {
             has_workloads = true;
-            let result = Box::pin(get(connection, workload)).await;
             let readable = result.as_ref().ok().and_then(Option::as_ref);
             findings.extend(check_connection(object, workload, readable));
             if let Some(found) = readable {
@@ -92,7 +97,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
         ));
     }
     findings.extend(limits);
-    findings.extend(Box::pin(check_deploys(connection, objects)).await);
+    findings.extend(of_deploys);
     findings
 }
 
@@ -116,7 +121,9 @@ async fn check_deploys(connection: &Connection, objects: &[ConfigNamespace]) -> 
     if deployed.is_empty() {
         return Vec::new();
     }
-    let Ok(users) = users::list(&connection.client, &connection.namespace).await else {
+    let users = users::list(&connection.client, &connection.namespace).await;
+    let users = users.map_err(|error| kube_failure("list the workloads", &error));
+    let Some(users) = or_warn(CANARY_FINDINGS, users) else {
         return Vec::new();
     };
     let surroundings = Surroundings {
@@ -126,8 +133,10 @@ async fn check_deploys(connection: &Connection, objects: &[ConfigNamespace]) -> 
     };
     let api = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
     let mut findings = Vec::new();
-    for (object, name) in deployed {
-        let map = api.get(name).await.ok();
+    let maps = concurrent::all(deployed.iter().map(|(_, name)| api.get(name))).await;
+    for ((object, name), map) in deployed.into_iter().zip(maps) {
+        let map = map.map_err(|error| kube_failure(&format!("read ConfigMap {name}"), &error));
+        let map = or_warn(CANARY_FINDINGS, map);
         let of_pods = || surroundings.find_obstacle(object, name).map(|cause| cause.to_string());
         if let Some(cause) = map.as_ref().and_then(deployer_obstacle).or_else(of_pods) {
             let message = format!("a deploy of ConfigMap {name} gets no canary: {cause}");

@@ -41,7 +41,7 @@ pub(super) async fn find(options: &Options, text: &str) -> Result<(Backend, Opti
             Err(error) => Err(nodes.to_failure(&format!("read {}", location.path()), &error)),
         }
     };
-    Box::pin(key_path::run(options, text, Purpose::ReadValue, look_up)).await
+    Box::pin(key_path::run(options, text, Purpose::Edit, look_up)).await
 }
 
 fn missing(location: &ConfigLocation) -> Failure {

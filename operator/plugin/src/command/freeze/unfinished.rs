@@ -9,9 +9,11 @@ use tokio::time::timeout;
 
 use crate::backend::Backend;
 use crate::client::location::ConfigLocation;
+use crate::concurrent;
+use crate::optional::LOOKUP_TIMEOUT;
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
-use crate::request::waiting::{self, LOOKUP_TIMEOUT};
+use crate::request::waiting;
 use crate::text::shown_keys;
 
 pub(super) async fn print(backend: &Backend, location: &ConfigLocation) {
@@ -39,8 +41,9 @@ async fn describe_all(backend: &Backend, location: &ConfigLocation) -> Option<(V
     let mut lines = Vec::new();
     let mut is_complete = !now.truncated;
     let mut seen = BTreeSet::new();
-    for path in paths {
-        match nodes.client.rollout(path).await {
+    let rollouts = concurrent::all(paths.into_iter().map(|path| nodes.client.rollout(path))).await;
+    for found in rollouts {
+        match found {
             Ok(rollout) => {
                 if seen.insert(rollout.namespace.clone()) && !rollout.is_watch {
                     lines.extend(describe_rollout(&rollout, &frozen));

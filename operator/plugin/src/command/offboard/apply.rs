@@ -44,8 +44,8 @@ enum Step {
     /// The rest needs more than Confman's roles.
     HandBack(Failure),
     /// Another person, or the end of a freeze, must come first.
-    Held(String),
-    /// Something needs a fix. Unlike `Held`, this makes the command fail.
+    Delayed(String),
+    /// Something needs a fix. Unlike `Delayed`, this makes the command fail.
     Stalled(String),
 }
 
@@ -63,13 +63,13 @@ fn next_step(team: &Team, state: &State, user: &KubernetesUser) -> Step {
                 Step::Stalled(format!("{}: {why}", approval.target))
             });
         }
-        Some(Step::Held(why)) if is_unreviewed => return Step::Stalled(why),
+        Some(Step::Delayed(why)) if is_unreviewed => return Step::Stalled(why),
         Some(step) => return step,
         None if let Some(refusal) = &team.cleanup_refusal => return Step::HandBack(refusal.clone()),
         None => {}
     }
     if !is_root_admin {
-        return Step::Held("The remaining steps need a root admin".to_owned());
+        return Step::Delayed("The remaining steps need a root admin".to_owned());
     }
     if let Some(patch) =
         object.and_then(|object| plan::revoke_roles(state, object).or_else(|| plan::stop_deploys(object)))
@@ -93,7 +93,7 @@ fn governance_step(team: &Team, object: &ConfigNamespace, user: &KubernetesUser)
     }
     let (governance, target) = (object.governance_state(), object.qualified_name());
     if let Some(reason) = governance.hold_reason() {
-        return Some(Step::Held(format!("{target}: {reason}")));
+        return Some(Step::Delayed(format!("{target}: {reason}")));
     }
     if let Some(pending) = governance.pending {
         return Some(Step::Approve(Approval {
@@ -170,7 +170,7 @@ impl Run<'_> {
                         team.command("--apply")
                     )));
                 }
-                Step::Held(why) => return self.hand_over(&state, &why),
+                Step::Delayed(why) => return self.hand_over(&state, &why),
                 Step::Stalled(why) => return Err(self.unfinished(FailureKind::Rejected, &why)),
 
                 Step::DeleteObjects => {

@@ -1,9 +1,8 @@
 //! Finds what keeps the `ConfigMap`s from being handed back, and what the team must know before they are.
 //!
 //! After an offboarding, Confman neither updates the `ConfigMap`s nor finishes a rollout, so they keep whatever they
-//! contain. An *obstacle* is anything that is still changing or untested, and it stops the command: a change that is on
-//! its canary, for example, or a temporary value. A *warning* names something that the team must do or that stays
-//! behind, and stops nothing.
+//! contain. Anything that is still changing or untested stops the command: a change that is on its canary, for example,
+//! or a temporary value. A *warning* names something that the team must do or that stays behind, and stops nothing.
 
 use std::collections::BTreeSet;
 
@@ -52,7 +51,9 @@ pub(super) fn require_no_readers(team: &Team, state: &State, readers: &BTreeSet<
     let roles = state.config_namespace.iter().flat_map(|object| &object.spec.roles);
     let lists = roles.flat_map(|it| [&it.viewer, &it.secret_reader, &it.editor, &it.publisher, &it.admin]);
     let is_in_use = |subject: &&String| readers.iter().any(|reader| includes(subject, reader));
-    let in_use: BTreeSet<&String> = lists.flatten().filter(is_in_use).collect();
+    let temporary = state.config_namespace.iter().flat_map(|it| &it.spec.temporary_roles);
+    let subjects = lists.flatten().chain(temporary.map(|grant| &grant.subject));
+    let in_use: BTreeSet<&String> = subjects.filter(is_in_use).collect();
     if in_use.is_empty() {
         return Ok(());
     }

@@ -14,6 +14,7 @@ use confman_crds::{
 use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::standing::Marks;
 use confman_translate::users;
+use futures::future::join4;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use kube::api::{ApiResource, DynamicObject};
@@ -21,10 +22,11 @@ use kube::{Api, ResourceExt as _};
 
 use crate::change::view::EffectiveView;
 use crate::client::cluster::refers_to;
-use crate::client::connection::Connection;
-use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::connection::{Connection, NAMESPACE_FIELD};
+use crate::client::nodes::NodeConnection;
 use crate::command::onboard::{approver_role_name, config_map_role_name};
-use crate::failure::{Failure, kube_failure};
+use crate::concurrent;
+use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::governance::Governed as _;
 use crate::objects::workloads;
 use crate::output::suggestion::shell_quote;
@@ -165,7 +167,9 @@ pub(super) async fn connect(
     path: &NamespacePath,
     former_name: Option<&str>,
 ) -> Result<(Team, NodeConnection), Failure> {
-    let mut objects = connection.list::<ConfigNamespace>().await?;
+    let mut objects = connection
+        .list_where::<ConfigNamespace>("spec.path", path.as_str(), usize::MAX)
+        .await?;
     objects.retain(|object| object.spec.path == path.as_str());
     let reference = match objects.as_slice() {
         [only] => Some(&only.spec.cluster_ref),
@@ -221,20 +225,26 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
         }
     }
 
-    state.config_sets = connection.list().await?;
+    state.config_sets = connection.list_where(NAMESPACE_FIELD, &team.name, usize::MAX).await?;
     state.config_sets.retain(|set| set.spec.namespace_ref.name == team.name);
     if team.cleanup_refusal.is_some() {
         return Ok(state);
     }
 
-    state.bindings = connection.list().await?;
-    for name in team.role_names() {
-        state.roles.extend(connection.find::<Role>(&name).await?);
-    }
-    Box::pin(read_workloads(connection, team, &mut state)).await?;
+    let (role_names, namespaces) = (team.role_names(), Api::<Namespace>::all(connection.client.clone()));
+    let (bindings, roles, workloads_read, found) = Box::pin(join4(
+        Box::pin(connection.list::<RoleBinding>()),
+        concurrent::all(role_names.iter().map(|name| connection.find::<Role>(name))),
+        Box::pin(read_workloads(connection, team, &mut state)),
+        Box::pin(namespaces.get(&team.namespace)),
+    ))
+    .await;
 
-    let namespaces = Api::<Namespace>::all(connection.client.clone());
-    let found = namespaces.get(&team.namespace).await;
+    state.bindings = bindings?;
+    for role in roles {
+        state.roles.extend(role?);
+    }
+    workloads_read?;
     let found = found.map_err(|error| kube_failure(&format!("read namespace {}", team.namespace), &error))?;
     state.has_canary_label = found.labels().contains_key(CANARY_LABEL);
     Ok(state)
@@ -268,7 +278,7 @@ async fn read_workloads(connection: &Connection, team: &Team, state: &mut State)
 }
 
 async fn read_from_nodes(nodes: &NodeConnection, path: &NamespacePath) -> Result<Stored, Failure> {
-    let listed = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await;
+    let listed = nodes.list_namespaces_within(path).await;
     let listed = listed.map_err(|error| nodes.to_failure("list the config namespaces", &error))?;
     let has_descendants = listed.iter().any(|view| view.path.is_below(path));
     let Some(own) = listed.into_iter().find(|view| view.path == *path) else {
@@ -291,13 +301,25 @@ async fn read_from_nodes(nodes: &NodeConnection, path: &NamespacePath) -> Result
     })
 }
 
-/// Returns who has recently read at or below the path over HTTP. A failure, as for a path that the nodes lack, counts as
+/// Returns who has recently read at or below the path over HTTP. A refusal, as for a path that the nodes lack, counts as
 /// nobody.
-pub(super) async fn http_readers(nodes: &NodeConnection, team: &Team) -> BTreeSet<String> {
-    let Ok(readers) = nodes.client.readers(&team.path, ReaderScope::Descendants).await else {
-        return BTreeSet::new();
+pub(super) async fn http_readers(nodes: &NodeConnection, team: &Team) -> Result<BTreeSet<String>, Failure> {
+    let readers = match nodes.client.readers(&team.path, ReaderScope::Descendants).await {
+        Ok(readers) => readers,
+        Err(error) if error.is_transient() => {
+            return Err(nodes.to_failure(&format!("list the readers of {}", team.path), &error));
+        }
+        Err(_) => return Ok(BTreeSet::new()),
     };
+    if readers.unreachable_nodes > 0 {
+        return Err(FailureKind::Runtime.with_message(format!(
+            "cannot list the readers of {}, because a node did not report its own. Try again when \
+             `kubectl confman status` shows every node as ready",
+            team.path
+        )));
+    }
+
     let mut principals: BTreeSet<String> = readers.items.into_iter().map(|reader| reader.principal).collect();
     principals.remove(&Principal::operator().to_string());
-    principals
+    Ok(principals)
 }

@@ -1,19 +1,28 @@
 //! Tests of what `offboard` plans, refuses and prints.
 
 use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::future::ready;
 
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_crds::ConfigNamespace;
 use confman_translate::adoption;
 use confman_translate::users::User;
+use http::Response;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::TokioIo;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::PropagationPolicy;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use tokio::net::TcpListener;
 
-use super::observe::{State, Stored, Team};
+use super::observe::{State, Stored, Team, http_readers};
 use super::plan::{self, Deletion, remove};
 use super::{checks, print};
+use crate::client::connection::Options;
+use crate::client::nodes::NodeConnection;
 use crate::objects::json_patch::add;
 
 fn parse<T: DeserializeOwned>(value: Value) -> T {
@@ -197,4 +206,43 @@ fn used_deploy_copy_stays_and_its_workload_is_named() {
         warnings.contains("-n apps rollout restart deployment/web\n"),
         "{warnings}"
     );
+}
+
+#[tokio::test]
+async fn silent_nodes_do_not_count_as_no_readers() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let options = Options {
+        url: vec![format!("http://{}", listener.local_addr().expect("an address"))],
+        ..Options::default()
+    };
+    // It closes each connection without an answer.
+    tokio::spawn(async move { while listener.accept().await.is_ok() {} });
+    let nodes = NodeConnection::connect_direct(&options).expect("a client");
+
+    let team = shop().0;
+    let failure = Box::pin(http_readers(&nodes, &team)).await.expect_err("no answer");
+    assert!(failure.message.contains("list the readers of /shop"), "{failure:?}");
+}
+
+#[tokio::test]
+async fn readers_of_a_node_that_is_down_do_not_count_as_none() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let options = Options {
+        url: vec![format!("http://{}", listener.local_addr().expect("an address"))],
+        ..Options::default()
+    };
+    tokio::spawn(async move {
+        let partial = json!({"namespace": "/shop", "count": 0, "items": [], "truncated": false, "unreachableNodes": 1});
+        let answer = service_fn(|_| ready(Ok::<_, Infallible>(Response::new(partial.to_string()))));
+        let (stream, _) = listener.accept().await.expect("a connection");
+        http1::Builder::new()
+            .serve_connection(TokioIo::new(stream), answer)
+            .await
+    });
+    let nodes = NodeConnection::connect_direct(&options).expect("a client");
+
+    let failure = Box::pin(http_readers(&nodes, &shop().0))
+        .await
+        .expect_err("a partial answer");
+    assert!(failure.message.contains("a node did not report"), "{failure:?}");
 }

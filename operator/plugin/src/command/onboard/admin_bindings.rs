@@ -1,9 +1,11 @@
 //! Plans the root admins' `RoleBinding`s. Their subjects are replaced, so a former root admin loses the roles.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use confman_translate::cluster_governance;
-use confman_translate::cluster_roles::{EDIT_ROLE, GOVERNOR_ROLE, REVIEWER_ROLE};
+use confman_translate::cluster_roles::{EDIT_ROLE, GOVERNOR_ROLE, REACH_NODES_ROLE, REVIEWER_ROLE};
 use k8s_openapi::api::rbac::v1::{RoleBinding, Subject};
 use kube::ResourceExt as _;
 
@@ -11,11 +13,12 @@ use super::bindings;
 use super::write::Write;
 use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
+use crate::concurrent;
 use crate::failure::Failure;
 use crate::rbac::TEAM_ROLES;
 
 /// What the chart binds for `cluster.admins`.
-const HOME_ROLES: [&str; 4] = [EDIT_ROLE, REVIEWER_ROLE, GOVERNOR_ROLE, "confman-reach-nodes"];
+const HOME_ROLES: [&str; 4] = [EDIT_ROLE, REVIEWER_ROLE, GOVERNOR_ROLE, REACH_NODES_ROLE];
 
 /// These are apart from the team's bindings, whose subjects Git may decide.
 pub(crate) fn root_admin_binding_name(role: &str) -> String {
@@ -39,6 +42,16 @@ impl AdminBinding {
         subjects: &[Subject],
     ) -> Result<Self, Failure> {
         let stored = connection.find::<RoleBinding>(name).await?;
+        Self::new(connection, name, role, subjects, stored)
+    }
+
+    fn new(
+        connection: &Connection,
+        name: &str,
+        role: (&str, &str),
+        subjects: &[Subject],
+        stored: Option<RoleBinding>,
+    ) -> Result<Self, Failure> {
         let mut desired = bindings::desired(&connection.namespace, name, role, Vec::new(), stored.as_ref())?;
         desired.subjects = (!subjects.is_empty()).then(|| subjects.to_vec());
         Ok(Self { stored, desired })
@@ -84,22 +97,43 @@ pub(crate) async fn admin_bindings_in(
             planned.push(AdminBinding::read(&connection, &name, ("ClusterRole", role), &subjects).await?);
         }
     }
-    for object in connection.list::<ConfigNamespace>().await? {
-        if refers_to(&object, cluster) {
-            let name = approver_role_name(&object.name_any());
-            let binding = AdminBinding::read(&connection, &name, ("Role", &name), &subjects).await?;
-            planned.extend(binding.stored.is_some().then_some(binding));
-        }
+    let objects = connection.list::<ConfigNamespace>().await?;
+    let own = objects.iter().filter(|object| refers_to(object, cluster));
+    let names: Vec<_> = own.map(|object| approver_role_name(&object.name_any())).collect();
+    for stored in Box::pin(find_bindings(&connection, &names)).await? {
+        let name = stored.name_any();
+        planned.push(AdminBinding::new(
+            &connection,
+            &name,
+            ("Role", &name),
+            &subjects,
+            Some(stored),
+        )?);
     }
     Ok(planned)
 }
 
+/// Returns the bindings with these `names` that exist. A caller who may not list bindings may still read them by name.
+async fn find_bindings(connection: &Connection, names: &[String]) -> Result<Vec<RoleBinding>, Failure> {
+    match connection.list::<RoleBinding>().await {
+        Ok(listed) => {
+            let mut by_name: BTreeMap<_, _> = listed.into_iter().map(|it| (it.name_any(), it)).collect();
+            Ok(names.iter().filter_map(|name| by_name.remove(name)).collect())
+        }
+        Err(failure) if failure.is_forbidden() => {
+            let found = concurrent::all(names.iter().map(|name| connection.find::<RoleBinding>(name))).await;
+            found.into_iter().filter_map(Result::transpose).collect()
+        }
+        Err(failure) => Err(failure),
+    }
+}
+
 /// All clusters that a Kubernetes namespace uses share these bindings, so the root admins of the others stay in them.
 async fn team_bindings(team: &Connection, cluster: &ConfmanCluster) -> Result<Vec<AdminBinding>, Failure> {
-    let mut others = Vec::new();
+    let (mut others, mut seen) = (Vec::new(), BTreeSet::new());
     for object in team.list::<ConfigNamespace>().await? {
-        if !refers_to(&object, cluster) {
-            let reference = &object.spec.cluster_ref;
+        let reference = &object.spec.cluster_ref;
+        if !refers_to(&object, cluster) && seen.insert((reference.namespace.clone(), reference.name.clone())) {
             let home = Box::new(team.in_namespace(reference.namespace.as_deref()));
             let other = Box::pin(home.find::<ConfmanCluster>(&reference.name)).await?;
             others.extend(other.iter().flat_map(people));

@@ -7,7 +7,7 @@ use confman_api::ids::NamespacePath;
 use confman_api::setting_name::to_shown;
 
 use super::input::Input;
-use super::messages::{approvals_message, done_message, hand_back_message, held_message};
+use super::messages::{approvals_message, delayed_message, done_message, hand_back_message};
 use super::observe::State;
 use super::plan::Plan;
 use super::progress::{Approval, Step, next_step};
@@ -64,7 +64,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
             let step = next_step(input, &state, &plan);
 
             // Before the run ends, it does for the approver what they may not be allowed to do.
-            let is_last = matches!(step, Step::Approve(_) | Step::Held(_)) || (step == Step::Done && has_written);
+            let is_last = matches!(step, Step::Approve(_) | Step::Delayed(_)) || (step == Step::Done && has_written);
             if may_prepare && is_last && waiting_since.elapsed() <= input.args.pod_timeout() {
                 progress = Progress::default();
                 may_prepare = !Box::pin(prepare_approval(connection, input, &state, &plan)).await?;
@@ -83,7 +83,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                     let text = done_message(input, &state, &plan, has_written, replaced.as_ref());
                     return say(&mut progress, &text);
                 }
-                Step::Held(why) => return say(&mut progress, &held_message(input, &why)),
+                Step::Delayed(why) => return say(&mut progress, &delayed_message(input, &why)),
 
                 Step::Approve(approval) if input.args.approve && approval.is_own => {
                     let waiting = approvals_message(input, &state, &plan, &approval);
@@ -197,7 +197,7 @@ pub(crate) async fn write_for_approver(
     };
     match written {
         Err(failure) if failure.kind == FailureKind::Rejected => {
-            let refusal = failure.message.lines().next().unwrap_or_default();
+            let refusal = failure.cause();
             print_notice(&sanitize(&format!(
                 "note: if the approver lacks access, have a Kubernetes admin run this too: {refusal}"
             )));

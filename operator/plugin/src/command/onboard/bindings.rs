@@ -1,7 +1,7 @@
 //! Plans the `RoleBinding`s of the team, its deployer, the operator and admission. Each is named after its role.
 //!
-//! The *deployer* is the `ServiceAccount` of Argo CD or Flux that `--gitops` names. Subjects are only ever added, since
-//! several teams can share a Kubernetes namespace, and so these bindings.
+//! `--gitops` names the `ServiceAccount` of the deployer, Argo CD or Flux. Subjects are only ever added, since several
+//! teams can share a Kubernetes namespace, and so these bindings.
 
 use confman_api::access::Role;
 use confman_api::principal::{Principal, PrincipalKind};
@@ -76,7 +76,7 @@ pub(super) fn subject(member: &Principal) -> Subject {
     Subject {
         api_group: Some(RBAC_GROUP.to_owned()),
         kind: kind.to_owned(),
-        name: member.name.clone(),
+        name: member.name.to_string(),
         namespace: None,
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Every edit requests the whole spec, so one that has drifted is left alone, and new keys go to another.
 //!
-//! A set *lists* a key if its spec has it. It has *drifted* if a listed value was changed outside it, as by a hotfix.
-//! The team's sets are named `NAME`, `NAME-2` and so on, which `Input::fills` recognizes.
+//! A set has *drifted* if a value in its spec was changed outside it, as by a hotfix. The team's sets are named `NAME`,
+//! `NAME-2` and so on, which `Input::fills` recognizes.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ use super::sources::Sources;
 use super::workload::Workload;
 use super::write::{LAST_APPLIED_ANNOTATION, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
-use crate::files::{LoadedFile, format_message, import_files};
+use crate::files::{LoadedFile, describe_message, import_files};
 use crate::objects::json_patch::{JsonPatch, add};
 use crate::text::comma_separated;
 
@@ -315,15 +315,10 @@ pub(super) fn check_entries(input: &Input, files: &[LoadedFile], notes: &mut Vec
         "Change these entries, or choose the ConfigMaps to move with --configmap"
     };
     // The importer's fixes are flags of `import`, and the caller prints the severity.
-    let describe = |mut message: Message| {
-        message.fixes.clear();
-        let text = format_message(&message);
-        text.split_once(": ").map_or("", |(_, rest)| rest).to_owned()
-    };
     if errors.is_empty() {
-        notes.extend(others.into_iter().map(describe));
+        notes.extend(others.iter().map(describe_message));
         return Ok(());
     }
-    let lines: Vec<_> = errors.into_iter().map(describe).collect();
+    let lines: Vec<_> = errors.iter().map(describe_message).collect();
     Err(FailureKind::Usage.with_message(format!("{}\n{advice}", lines.join("\n"))))
 }

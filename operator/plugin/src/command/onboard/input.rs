@@ -384,13 +384,13 @@ fn parse_member(text: &str) -> Result<Principal, String> {
 
 /// The inverse of `parse_member`.
 fn member_argument(member: &Principal) -> String {
-    let name = &member.name;
+    let name = member.name.as_str();
     if member.kind == PrincipalKind::User {
         format!("user:{name}")
     } else if name.contains(':') {
         format!("group:{name}")
     } else {
-        name.clone()
+        name.to_owned()
     }
 }
 

@@ -56,7 +56,7 @@ pub(super) fn approvals_message(input: &Input, state: &State, plan: &Plan, appro
     format!("{}\n  {}\n", lines.join("\n"), input.command("--approve"))
 }
 
-pub(super) fn held_message(input: &Input, why: &str) -> String {
+pub(super) fn delayed_message(input: &Input, why: &str) -> String {
     format!("{why}\nAfter that, continue with:\n  {}\n", input.command("--approve"))
 }
 

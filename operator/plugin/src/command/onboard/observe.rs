@@ -32,9 +32,10 @@ use super::input::{ExistingPath, Input, Onboard, TokenIssuer, WorkloadName, clus
 use super::pod_admission::PodAdmission;
 use super::workload::{self, Workload};
 use crate::change::view::EffectiveView;
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, NAMESPACE_FIELD};
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::client::user::KubernetesUser;
+use crate::concurrent;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::objects::delegation::{self, is_within};
 use crate::objects::deploys::find_deploying_ancestor;
@@ -275,8 +276,10 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
     };
 
     // Only the names of the roles matter here, which are also those of their bindings.
-    for (role, _) in bindings::subjects_by_role(input, &[]) {
-        match connection.find::<RoleBinding>(role).await {
+    let roles = bindings::subjects_by_role(input, &[]);
+    let reads = roles.iter().map(|(role, _)| connection.find::<RoleBinding>(role));
+    for binding in concurrent::all(reads).await {
+        match binding {
             Err(failure) if !input.args.binds_roles() && failure.is_forbidden() => {}
             found => state.bindings.extend(found?),
         }
@@ -315,8 +318,10 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
     }
 
     // Kubernetes does not validate the name of a volume's ConfigMap, and an invalid one must not reach a URL.
-    for name in names.into_iter().filter(|name| parse_name(name).is_ok()) {
-        let found = match connection.find::<ConfigMap>(&name).await {
+    names.retain(|name| parse_name(name).is_ok());
+    let maps = concurrent::all(names.iter().map(|name| connection.find::<ConfigMap>(name))).await;
+    for (name, map) in names.into_iter().zip(maps) {
+        let found = match map {
             // The approver cannot read the CA, and relies on the status that names it.
             Err(failure) if input.args.reader && input.args.approve && failure.is_forbidden() => {
                 Some(ConfigMap::default())
@@ -386,7 +391,7 @@ async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut S
     }
     if state.accepts_deploys(input) {
         let prefix = input.first_request_prefix();
-        state.first_requests = connection.list().await?;
+        state.first_requests = connection.list_where(NAMESPACE_FIELD, &input.name, usize::MAX).await?;
         state
             .first_requests
             .retain(|it| it.spec.namespace_ref.name == input.name && it.name_any().starts_with(&prefix));

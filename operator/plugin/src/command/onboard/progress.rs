@@ -1,9 +1,9 @@
 //! Decides from the objects' status what an onboarding waits for, once its setup is written.
 //!
-//! `apply.rs` calls `next_step` in a loop. It polls after `Wait`, ends successfully after `Held`, and fails after
-//! `Stalled`, at once or when the time is up. The *switch* connects the workload and adds its rollout. A *move* takes
-//! an adopted workload from a path above, its *origin*. `input.is_unreviewed` means that review is off and the user is
-//! a root admin.
+//! `apply.rs` calls `next_step` in a loop. It polls after `Wait`, ends successfully after `Delayed`, and fails after
+//! `Stalled`, at once or when the time is up. `Step::Switch` connects the workload and adds its rollout. A *move* takes
+//! an adopted workload from a path above (`observe/origin.rs`). `input.is_unreviewed` means that review is off and the
+//! user is a root admin.
 
 use confman_api::internal::RequestState;
 use confman_crds::{
@@ -31,7 +31,7 @@ pub(super) enum Step {
     Stalled(String),
     Approve(Approval),
     /// An approved change waits for a reviewer, the end of a freeze, or its rollout.
-    Held(String),
+    Delayed(String),
     /// The patches of `Plan::repairs` are due, which reconnect a workload or finish its move.
     Repair,
     /// The patches of `Plan::switch` are due, which connect the workload and start its rollout.
@@ -63,7 +63,7 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     match step {
         // A root admin's own governance change applies without an approval.
         Step::Approve(approval) if approval.is_own && !approval.is_for_values => wait_for_operator(&approval.target),
-        Step::Held(why) => Step::Stalled(format!("{why}\nAfter that, run this again")),
+        Step::Delayed(why) => Step::Stalled(format!("{why}\nAfter that, run this again")),
         // The run ends only once the operator has adopted the `ConfigMap`s and set up the canary.
         Step::Done => protection::obstacle(input, state, plan).map_or(Step::Done, Step::Wait),
         Step::Approve(_) | Step::Wait(_) | Step::Stalled(_) | Step::Repair | Step::Switch | Step::CleanUp => step,
@@ -154,7 +154,7 @@ fn rollout_step(input: &Input, why: String) -> Step {
     if input.is_unreviewed {
         Step::Wait(why)
     } else {
-        Step::Held(why)
+        Step::Delayed(why)
     }
 }
 
@@ -259,7 +259,7 @@ fn governance_step(input: &Input, object: &impl Governed, pending: &PendingGover
     let target = object.qualified_name();
     // It is approved, and waits for the end of a freeze.
     if let Some(reason) = object.governance_state().hold_reason() {
-        return Step::Held(format!("{target}: {reason}"));
+        return Step::Delayed(format!("{target}: {reason}"));
     }
     let is_own = input.user.is_among(std::slice::from_ref(&pending.requested_by));
     // Even while review is off, a change needs an approval if it includes someone else's edit. No second admin will
@@ -371,7 +371,7 @@ fn review_step(
 
 fn publish_step(input: &Input, object: &PublishRequest, status: &PublishRequestStatus) -> Step {
     let name = object.name_any();
-    Step::Held(match request::hold_reason(status) {
+    Step::Delayed(match request::hold_reason(status) {
         Some(reason) => format!("{name} is {reason}"),
         None => format!(
             "{name} is approved. A reviewer can publish it: kubectl confman -n {} publish {name}",

@@ -91,7 +91,5 @@ async fn obstacle(connection: &Connection, cluster: &ConfmanCluster) -> Option<S
 
 async fn log_in(connection: &Connection, cluster: &ConfmanCluster) -> Result<(), Failure> {
     let nodes = NodeConnection::for_cluster(connection, cluster, None).await?;
-    let caller = nodes.whoami().await;
-    nodes.close_port_forward();
-    caller.map(drop)
+    nodes.whoami().await.map(drop)
 }

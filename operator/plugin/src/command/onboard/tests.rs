@@ -620,7 +620,7 @@ fn second_deployment_is_switched_only_after_the_rollout_of_its_keys() {
     assert_eq!(step(&objects), Step::Switch);
     let delivered = &mut objects.get("ConfigSet", "shop")["status"]["conditions"][0];
     (delivered["status"], delivered["reason"]) = (json!("False"), json!("Baking"));
-    assert!(matches!(step(&objects), Step::Held(why) if why.contains("Baking")));
+    assert!(matches!(step(&objects), Step::Delayed(why) if why.contains("Baking")));
     let mut owner = input(line);
     owner.is_unreviewed = true;
     assert!(matches!(

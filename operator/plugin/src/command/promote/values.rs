@@ -11,6 +11,7 @@ use crate::command::key_path::spelling_hint;
 use crate::command::submit::ChangeSetArgs;
 use crate::contexts::name_context;
 use crate::failure::{Failure, FailureKind};
+use crate::optional::answer_or_warn;
 use crate::output::{print_notice, warnings};
 use crate::text::{sanitize, shown_path};
 
@@ -113,7 +114,8 @@ pub(super) async fn select(
         keys: changes.keys().cloned().collect(),
     };
     // How far a value got is only advice. If it cannot be read, the preview says that it is unknown.
-    let source = from.nodes.client.promotion_source(&body).await.unwrap_or_default();
+    let source = from.nodes.client.promotion_source(&body).await;
+    let source = answer_or_warn("how far the values got", source).unwrap_or_default();
     let verb = if keys.is_empty() { "leaves out" } else { "copies" };
     Ok(Selection {
         changes,

@@ -64,6 +64,9 @@ pub(super) struct Recovery {
     /// The UIDs that this run has stamped, the requests it has submitted and the digests it has prompted for. None is
     /// tried twice, although a status may lag behind.
     pub(super) attempted: BTreeSet<String>,
+    /// Whether the `ConfigNamespace`s are still as they were listed. Once the run may have written or waited, each is
+    /// read again.
+    pub(super) is_list_current: bool,
     printed: BTreeSet<String>,
 }
 
@@ -84,6 +87,7 @@ impl Recovery {
             cluster_id,
             user,
             attempted: BTreeSet::new(),
+            is_list_current: true,
             printed: BTreeSet::new(),
         })
     }

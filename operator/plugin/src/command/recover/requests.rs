@@ -13,7 +13,7 @@ use kube::ResourceExt as _;
 
 use super::recovery::{Recovery, Step};
 use crate::backend::kubernetes::create_and_await_acceptance;
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, NAMESPACE_FIELD};
 use crate::command::onboard::Approval;
 use crate::failure::Failure;
 use crate::output::suggestion::KUBECTL_CONFMAN;
@@ -27,8 +27,11 @@ pub(super) const KEEP: &str = "keep";
 
 /// Returns the requests of `object`, newest first.
 pub(super) async fn list(team: &Connection, object: &ConfigNamespace) -> Result<Vec<PublishRequest>, Failure> {
-    let mut all = team.list::<PublishRequest>().await?;
-    all.retain(|request| request.spec.namespace_ref.name == object.name_any());
+    let name = object.name_any();
+    let mut all = team
+        .list_where::<PublishRequest>(NAMESPACE_FIELD, &name, usize::MAX)
+        .await?;
+    all.retain(|request| request.spec.namespace_ref.name == name);
     all.sort_by_key(|request| std::cmp::Reverse(request.creation_timestamp().map(|time| time.0)));
     Ok(all)
 }

@@ -1,11 +1,11 @@
 //! Submits the content of a namespace's held `ConfigMap`s as one request.
 //!
-//! After a restore, a `ConfigMap` can have values that the cluster has lost. The operator then *holds* it, which means
-//! that it leaves its content alone. For example, the backup has `limit: 10` and the pods have `limit: 20`, so this
-//! requests `limit: 20`. A *lost* request is one of the earlier cluster.
+//! After a restore, a `ConfigMap` can have values that the cluster has lost. The operator then holds it. For example,
+//! the backup has `limit: 10` and the pods have `limit: 20`, so this requests `limit: 20`. A *lost request* is one of
+//! the earlier cluster.
 
 use confman_api::value::ConfigValue;
-use confman_crds::{ConfigNamespace, ConfigSet, Projection, PublishRequest};
+use confman_crds::{ConfigNamespace, Projection, PublishRequest};
 use confman_formats::find_credential;
 use confman_formats::write::to_flat_text;
 use confman_translate::changes::render_between;
@@ -199,10 +199,8 @@ async fn read_hints(
     all: &[PublishRequest],
 ) -> Result<Vec<KeyValue>, Failure> {
     let mut hints = Vec::new();
-    for set in team.list::<ConfigSet>().await? {
-        if set.spec.namespace_ref.name == object.name_any() {
-            hints.extend(config_set::desired_values(&set.spec).unwrap_or_default());
-        }
+    for set in team.recall_config_sets(&object.name_any()).await? {
+        hints.extend(config_set::desired_values(&set.spec).unwrap_or_default());
     }
     let lost = all.iter().filter(|request| is_lost(request)).flat_map(changes_of);
     hints.extend(lost.filter_map(|(key, value)| Some((key, value?))));

@@ -1,9 +1,8 @@
 //! Describes a rollout: who has which change, what the others wait for, and what to run next.
 //!
-//! An *attempt* is the stage or bake that is running. The *unstaged* are applications that no stage can withhold a
-//! change from: they get it when it is published, and keep it if it fails. A rollout is *returning* while pods still
-//! have a change that was taken back, and a *watch* is a `spec.watch`, which withholds nothing. The nodes list the
-//! commands that the caller can run next.
+//! The *unstaged* are applications that no stage can withhold a change from: they get it when it is published, and keep
+//! it if it fails. A rollout is returning while pods still have a change that was taken back, and a *watch* is a
+//! `spec.watch`, which withholds nothing. The nodes list the commands that the caller can run next.
 
 use confman_api::delivery::ActionKind;
 use confman_api::ids::Timestamp as NodeTime;
@@ -306,7 +305,8 @@ impl Report<'_> {
 
     fn readers(&self) -> String {
         let mut readers: Vec<_> = self.view.readers.iter().collect();
-        // What the nodes record of readers describes only those whose values the rollout decides.
+        // What the nodes record of readers describes only those whose values the rollout decides. The API lists
+        // the others only in words.
         if self.view.is_watch || self.view.unstaged.iter().any(|who| who.starts_with("HTTP readers")) {
             return String::new();
         }
@@ -457,7 +457,7 @@ mod tests {
                 {"principal": "key:canary", "lastRead": "2026-01-02T11:59:00Z", "hasChanges": true, "current": true}]})
     }
 
-    fn held(state: &str) -> Value {
+    fn view_with_change(state: &str) -> Value {
         let mut view = canary();
         view["attempt"] = Value::Null;
         view["changes"][0]["state"] = json!(state);
@@ -553,7 +553,7 @@ key:web      10.0.0.7   10s ago     last good values
 
     #[test]
     fn failed_activation_stays_with_those_it_has_reached() {
-        let mut view = held("Failed");
+        let mut view = view_with_change("Failed");
         view["changes"][0]["isActivation"] = json!(true);
         let text = render(&view, true);
         assert!(text.contains("those it has reached"), "{text}");
@@ -571,14 +571,14 @@ key:web      10.0.0.7   10s ago     last good values
 
     #[test]
     fn failed_change_is_still_published_and_may_be_in_outdated_readers() {
-        let text = render(&held("Failed"), true);
+        let text = render(&view_with_change("Failed"), true);
         assert!(text.contains("outdated values, perhaps a failed change"), "{text}");
         assert!(text.contains(STILL_PUBLISHED), "{text}");
     }
 
     #[test]
     fn reader_that_never_had_the_failed_change_is_not_suspected() {
-        let mut view = held("Failed");
+        let mut view = view_with_change("Failed");
         view["readers"][1]["isSpared"] = json!(true);
         let text = render(&view, true);
         assert!(
@@ -589,7 +589,7 @@ key:web      10.0.0.7   10s ago     last good values
 
     #[test]
     fn queued_change_says_that_it_waits_for_an_ancestor() {
-        let mut view = held("Queued");
+        let mut view = view_with_change("Queued");
         view["changes"][0]["message"] = json!("waits for the rollout of /");
         let text = render(&view, true);
         assert!(text.contains("limit-2000: waits for the rollout of /\n"), "{text}");
@@ -597,7 +597,7 @@ key:web      10.0.0.7   10s ago     last good values
 
     #[test]
     fn idle_rollout_shortens_its_readers() {
-        let mut view = held("Queued");
+        let mut view = view_with_change("Queued");
         view["changes"] = json!([]);
         view["readers"] = Value::Array(vec![view["readers"][0].clone(); MAX_ROWS + 3]);
         let text = render(&view, true);
@@ -607,7 +607,7 @@ key:web      10.0.0.7   10s ago     last good values
 
     #[test]
     fn message_cannot_control_the_terminal_or_add_a_command() {
-        let mut view = held("Failed");
+        let mut view = view_with_change("Failed");
         view["changes"][0]["message"] = json!("aborted\u{1b}[2K\n  kubectl confman approve other");
         let text = render(&view, true);
         assert!(text.contains("aborted\\u{1b}[2K"), "{text}");
@@ -637,7 +637,7 @@ key:web      10.0.0.7   10s ago     last good values
             ("unstaged", json!(["HTTP readers"]), "Unstaged:  HTTP readers"),
             ("observed", observed, "ConfigMap live   being replaced"),
         ] {
-            let mut view = held("Failed");
+            let mut view = view_with_change("Failed");
             view[member] = value;
             let text = render(&view, true);
             assert!(text.contains(expected), "{text}");

@@ -13,6 +13,7 @@ use crate::client::version;
 use crate::failure::Failure;
 use crate::health::node;
 use crate::objects::ownership;
+use crate::optional::or_warn;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, Table};
 use crate::request::inbox;
@@ -34,10 +35,15 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
     };
 
     let (status, note) = (health.as_ref().ok(), health.as_ref().err());
-    let current = Box::pin(now::fetch(&nodes, status.is_some())).await;
-    let owner = nodes.cluster_owner().await;
+    let (current, owner, probe) = tokio::join!(
+        Box::pin(now::fetch(&nodes, status.is_some())),
+        Box::pin(nodes.cluster_owner()),
+        Box::pin(nodes.client.check_readiness(false)),
+    );
+    let current = current.map_or_default(|view| view.items);
+    let probe = probe.map_err(|error| nodes.to_failure("ask a node for its health", &error));
+    let probe = or_warn("the health checks", probe);
     // Nodes that no operator has called may be meant to run without one.
-    let probe = Box::pin(nodes.client.check_readiness(false)).await.ok();
     let probe = probe.filter(|probe| probe.operator_silent_seconds.is_some());
     let checks = probe.map_or_else(Vec::new, |probe| node::check(&probe, Timestamp::now()));
 

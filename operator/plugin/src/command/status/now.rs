@@ -1,6 +1,6 @@
 //! The first part of `status`: what is going on now, worst first, each with the caller's next action.
 
-use confman_api::delivery::{NowItem, NowKind};
+use confman_api::delivery::{NowItem, NowKind, NowView};
 
 use crate::client::nodes::NodeConnection;
 use crate::output::table::{BOLD, ERROR, WARNING};
@@ -10,7 +10,7 @@ use crate::text::{sanitize, shown_keys};
 
 /// A failure is only a warning, so that the cluster's health is still shown. With `shows_health`, that part reports
 /// the log's time.
-pub(super) async fn fetch(nodes: &NodeConnection, shows_health: bool) -> Vec<NowItem> {
+pub(super) async fn fetch(nodes: &NodeConnection, shows_health: bool) -> Option<NowView> {
     match nodes.client.now().await {
         Ok(view) => {
             if view.truncated {
@@ -19,13 +19,13 @@ pub(super) async fn fetch(nodes: &NodeConnection, shows_health: bool) -> Vec<Now
             if !shows_health && let Some((problem, fix)) = log_time::describe_ahead(view.log_time_ahead_seconds) {
                 print_notice(&format!("warning: {problem}; {fix}"));
             }
-            view.items
+            Some(view)
         }
         Err(error) => {
             print_notice(&sanitize(&format!(
                 "warning: cannot read what is going on now: {error}"
             )));
-            Vec::new()
+            None
         }
     }
 }

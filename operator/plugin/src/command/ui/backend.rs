@@ -41,7 +41,9 @@ impl Backend {
         Rc::clone(&self.nodes.borrow())
     }
 
+    /// Returns a connection that remembers no object from an earlier page.
     pub(super) fn connection_for_namespace(&self, namespace: &str) -> Connection {
+        self.connection.forget_reads();
         self.connection.in_namespace(Some(namespace))
     }
 
@@ -62,6 +64,7 @@ impl Backend {
         };
         if result.as_ref().is_err_and(needs_reconnect) && self.connected_at.get().elapsed() >= MIN_RECONNECT_INTERVAL {
             self.connected_at.set(Instant::now());
+            self.connection.forget_nodes();
             let nodes = Box::pin(NodeConnection::connect(&self.connection, Some(&self.cluster))).await;
             self.nodes.replace(Rc::new(nodes.map_err(reply::failure_to_problem)?));
             result = attempt().await;

@@ -36,6 +36,14 @@ pub(super) async fn handle_write(backend: &Backend, request: &Request<Bytes>) ->
     if request.method() != Method::POST || query.split('&').any(|parameter| parameter == "dryRun=true") {
         return Ok(None);
     }
+    let needs_object = path == REQUESTS_PATH || path.starts_with(ROLLBACK_PATH) || parse_decision_path(path).is_some();
+    if needs_object && query.split('&').any(|parameter| parameter.starts_with("digest=")) {
+        // An object has no place for the digest of a dry run, so the nodes check it in another one.
+        let checked = Box::pin(backend.relay(&as_dry_run(request)?)).await?;
+        if !checked.status().is_success() {
+            return Ok(Some(checked));
+        }
+    }
     let (status, view) = if path == REQUESTS_PATH {
         (
             StatusCode::CREATED,
@@ -62,6 +70,13 @@ pub(super) async fn handle_write(backend: &Backend, request: &Request<Bytes>) ->
         return Ok(None);
     };
     Ok(view.map(|view| reply::json_response(status, &view)))
+}
+
+/// Copies a `request` that has a query, and makes it a dry run.
+fn as_dry_run(request: &Request<Bytes>) -> Result<Request<Bytes>, Problem> {
+    let uri = format!("{}&dryRun=true", request.uri());
+    let dry_run = Request::post(uri).body(request.body().clone());
+    dry_run.map_err(|error| Problem::new(ProblemType::InvalidParameter, error.to_string()))
 }
 
 fn parse_body<T: DeserializeOwned>(request: &Request<Bytes>) -> Result<T, Problem> {
@@ -173,6 +188,7 @@ async fn submit_review(
     let Some(object) = ReviewObject::of(&request) else {
         return Ok(None);
     };
+    backend.connection.forget_reads();
     let located = Box::pin(object.locate(&backend.connection, &backend.cluster, id)).await;
     let Some((connection, qualified_name)) = located.map_err(failure_to_problem)? else {
         return Err(Problem::new(ProblemType::Conflict, mismatch_message(id)));

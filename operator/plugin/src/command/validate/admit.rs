@@ -1,20 +1,22 @@
 //! Checks one object as Kubernetes would: against the schema of its CRD, and with the conversions of admission.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_api::ids::{ConfigKey, Timestamp};
 use confman_api::value::ValueType;
-use confman_crds::{ConfigNamespaceSpec, ConfigSet, ConfigSetSpec, ConfmanClusterSpec, PublishRequestSpec, validate};
+use confman_crds::{
+    ConfigNamespaceSpec, ConfigSet, ConfigSetSpec, ConfmanClusterSpec, PublishRequestSpec, invalid_fields,
+};
 use confman_schema::{CompiledSchema, NamespaceDocument, SchemaSet, SchemaValue, ValueForm};
-use confman_translate::{self as translate, config_set};
+use confman_translate::{self as translate, FieldError, config_set};
 use confman_validate::offline::ClusterSettings;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::finding::{Finding, Severity};
-use super::manifest::{Content, Kind, Manifest, Namespace};
+use super::manifest::{Content, Kind, Manifest, Namespace, field_name};
 use crate::failure::{Failure, FailureKind};
 
 const LOGIN_SCHEMA: &str = include_str!("../../../../../crds/schemas/confman.io/confmanlogin_v1alpha1.json");
@@ -46,10 +48,12 @@ pub(super) struct Admission {
 impl Admission {
     /// Sets the content and the findings of `manifest`.
     pub(super) fn admit(&mut self, manifest: &mut Manifest) -> Result<(), Failure> {
-        manifest.findings = self.check_fields(manifest)?;
+        let mut reported = BTreeSet::new();
+        manifest.findings = self.check_fields(manifest, &mut reported)?;
         let mut conversion = Conversion {
             manifest,
             findings: Vec::new(),
+            reported,
         };
         let content = conversion.convert().unwrap_or(Content::Invalid);
         let findings = conversion.findings;
@@ -60,7 +64,8 @@ impl Admission {
         Ok(())
     }
 
-    fn check_fields(&mut self, manifest: &Manifest) -> Result<Vec<Finding>, Failure> {
+    /// Checks `manifest` against its schema, and adds the invalid fields to `reported`.
+    fn check_fields(&mut self, manifest: &Manifest, reported: &mut BTreeSet<String>) -> Result<Vec<Finding>, Failure> {
         let kind = manifest.id.kind;
         let schema = match self.schemas.entry(kind) {
             Entry::Occupied(known) => known.into_mut(),
@@ -101,6 +106,7 @@ impl Admission {
                 _ => violation.message.as_str(),
             };
             findings.push(manifest.at_field(Severity::Error, &violation.pointer, problem));
+            reported.insert(field_name(&violation.pointer));
         }
 
         Ok(findings)
@@ -111,6 +117,8 @@ impl Admission {
 struct Conversion<'m> {
     manifest: &'m Manifest,
     findings: Vec<Finding>,
+    /// The fields that already have a finding.
+    reported: BTreeSet<String>,
 }
 
 impl Conversion<'_> {
@@ -126,7 +134,7 @@ impl Conversion<'_> {
 
     fn cluster(&mut self) -> Option<Content> {
         let spec: ConfmanClusterSpec = self.parse()?;
-        self.record(validate("spec", &spec));
+        self.record_fields(invalid_fields("spec", &spec));
         let defaults = self.record(translate::cluster_defaults(&spec));
         let mut governance = self.record(translate::initial_governance(&spec))?;
         governance.identity = governance.identity.with_defaults();
@@ -145,7 +153,7 @@ impl Conversion<'_> {
     fn namespace(&mut self) -> Option<Content> {
         let mut spec: ConfigNamespaceSpec = self.parse()?;
         spec.projections = confman_crds::ConfigNamespace::new("", spec.clone()).resolved_projections();
-        self.record(validate("spec", &spec));
+        self.record_fields(invalid_fields("spec", &spec));
         let path = self.record(translate::namespace_path(&spec));
         let settings = self.record(translate::namespace_settings(&spec))?;
         let now = crate::change::publishing::now();
@@ -171,7 +179,7 @@ impl Conversion<'_> {
 
     fn config_set(&mut self) -> Option<Content> {
         let spec: ConfigSetSpec = self.parse()?;
-        self.record(validate("spec", &spec));
+        self.record_fields(invalid_fields("spec", &spec));
         let set = ConfigSet::new(&self.manifest.id.name, spec);
         self.record(config_set::classify_write(None, &set, "", Timestamp::default()))?;
         Some(Content::Set(Box::new(set)))
@@ -179,7 +187,7 @@ impl Conversion<'_> {
 
     fn request(&mut self) -> Option<Content> {
         let spec: PublishRequestSpec = self.parse()?;
-        self.record(validate("spec", &spec));
+        self.record_fields(invalid_fields("spec", &spec));
         self.warn(
             "/spec/value",
             translate::warnings::rounded_number(&spec).map(str::to_owned),
@@ -203,24 +211,33 @@ impl Conversion<'_> {
             Ok(parsed) => Some(parsed),
             // The schema has named the field, whereas serde would quote its value.
             Err(_) if self.manifest.has_errors() => None,
-            Err(error) => self.record(Err(format!("spec: {error}"))),
+            Err(error) => self.record(Err(FieldError::new("spec", error))),
         }
     }
 
-    /// Keeps the errors of `result`, apart from those about a field that already has one.
-    fn record<T>(&mut self, result: Result<T, impl ToString>) -> Option<T> {
-        let errors = match result {
+    fn record<T>(&mut self, result: Result<T, FieldError>) -> Option<T> {
+        match result {
             Ok(value) => return Some(value),
-            Err(error) => self.manifest.field_errors(&error.to_string()),
-        };
-        for error in errors {
-            let field = error.message.split(": ").next();
-            let mut earlier = self.manifest.findings.iter().chain(&self.findings);
-            if !earlier.any(|finding| finding.message.split(": ").next() == field) {
-                self.findings.push(error);
-            }
+            Err(error) => self.record_errors(error.into_each()),
         }
         None
+    }
+
+    fn record_fields(&mut self, invalid: Vec<(String, String)>) {
+        self.record_errors(
+            invalid
+                .into_iter()
+                .map(|(field, detail)| FieldError::new(&field, detail)),
+        );
+    }
+
+    /// Keeps the errors, apart from those about a field that already has a finding.
+    fn record_errors(&mut self, errors: impl IntoIterator<Item = FieldError>) {
+        for error in errors {
+            if self.reported.insert(error.field.clone()) {
+                self.findings.push(self.manifest.field_error(&error));
+            }
+        }
     }
 
     fn warn(&mut self, pointer: &str, message: Option<String>) {

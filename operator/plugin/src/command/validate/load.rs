@@ -1,5 +1,5 @@
 //! Reads the Confman objects and `ConfigMap`s of some files. Unlike `diff -f`, it does not run kubectl, which reads the
-//! kubeconfig, gives no lines and takes a process for each file.
+//! kubeconfig and gives no lines.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

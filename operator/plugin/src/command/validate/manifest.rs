@@ -134,9 +134,7 @@ impl Manifest {
 
     /// Places a finding at the JSON `pointer`, and starts its message with the field's path.
     pub(super) fn at_field(&self, severity: Severity, pointer: &str, message: &str) -> Finding {
-        let path = pointer.strip_prefix('/').unwrap_or("the object").replace('/', ".");
-        let field = path.replace("~1", "/").replace("~0", "~");
-        self.at(severity, pointer, format!("{field}: {message}"))
+        self.at(severity, pointer, format!("{}: {message}", field_name(pointer)))
     }
 
     pub(super) fn at_key(&self, severity: Severity, key: &str, message: &str) -> Finding {
@@ -157,21 +155,6 @@ impl Manifest {
             &(self.value_pointer(&key) + inside),
             format!("{}: {message}", to_shown(pointer)),
         )
-    }
-
-    /// Places each of the errors that admission joins into one message, such as `spec.a: …; spec.b: …`.
-    pub(super) fn field_errors(&self, joined: &str) -> Vec<Finding> {
-        let mut findings = Vec::new();
-        for (index, part) in joined.split("; spec.").enumerate() {
-            let message = if index == 0 {
-                part.to_owned()
-            } else {
-                format!("spec.{part}")
-            };
-            let pointer = field_pointer(message.split(": ").next().unwrap_or_default());
-            findings.push(self.at(Severity::Error, &pointer, message));
-        }
-        findings
     }
 
     pub(super) fn field_error(&self, error: &FieldError) -> Finding {
@@ -257,7 +240,13 @@ fn field_pointer(field: &str) -> String {
     }
 }
 
-/// Returns the number of the first `line N` in `message`.
+/// Converts a JSON pointer to the path by which messages name the field.
+pub(super) fn field_name(pointer: &str) -> String {
+    let path = pointer.strip_prefix('/').unwrap_or("the object").replace('/', ".");
+    path.replace("~1", "/").replace("~0", "~")
+}
+
+/// Returns the number of the first `line N` in `message`. The API's warnings and violations have no field for it.
 fn named_line(message: &str) -> Option<usize> {
     let mut candidates = message.split("line ").skip(1);
     candidates.find_map(|rest| {

@@ -27,7 +27,7 @@ pub(super) fn print(format: Format, results: &Results) -> Result<(), Failure> {
     format.print(&data, || match format {
         Format::Markdown => render_markdown(results),
         Format::Github => render_annotations(results),
-        Format::Table | Format::Wide | Format::Json | Format::Yaml => render_text(results),
+        Format::Table | Format::Wide | Format::Json | Format::Yaml | Format::Csv => render_text(results),
     })
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use confman_api::access::Role;
 use confman_api::api_keys::ApiKeyView;
 use confman_api::client::RequestFilter;
-use confman_api::ids::NamespacePath;
+use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::internal::Identity;
 use confman_api::names::request_name;
 use confman_api::principal::{Actor, Principal};
@@ -35,6 +35,8 @@ struct Holdings {
     approvals: Vec<PublishRequestItem>,
     /// The open requests and standby changes that the person wrote, and that need no approval.
     unreviewed_requests: Vec<PublishRequestItem>,
+    /// The other open requests that the person submitted, including approved ones that are scheduled or on standby.
+    requests: Vec<PublishRequestItem>,
 }
 
 /// A role, in the namespace that grants it.
@@ -43,6 +45,17 @@ struct Grant {
     namespace: NamespacePath,
     role: Role,
     subject: Principal,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    until: Option<Timestamp>,
+}
+
+/// Names `role`, with its end if it is temporary.
+pub(super) fn describe_role(role: Role, until: Option<Timestamp>) -> String {
+    match until {
+        None => role.to_string(),
+        Some(end) if end <= now() => format!("{role} (ended {end})"),
+        Some(end) => format!("{role} (until {end})"),
+    }
 }
 
 pub(super) async fn run(options: &Options, name: &str) -> Result<(), Failure> {
@@ -77,8 +90,10 @@ pub(super) async fn run(options: &Options, name: &str) -> Result<(), Failure> {
             unreviewed_requests.push(item.clone());
         }
     }
+    let mut requests = approvals.clone();
+    requests.retain(|request| request.required_approvals > 0 && is_person(&request.requested_by));
     approvals.retain(|request| request.approvers.iter().any(is_person));
-    let listed = approvals.iter().chain(&unreviewed_requests);
+    let listed = approvals.iter().chain(&unreviewed_requests).chain(&requests);
     let ids = listed.map(|request| request.id.clone()).collect();
     let objects = Box::pin(named::find_objects(&nodes, ids)).await;
 
@@ -88,6 +103,7 @@ pub(super) async fn run(options: &Options, name: &str) -> Result<(), Failure> {
         api_keys,
         approvals,
         unreviewed_requests,
+        requests,
     };
     options.output.print(&holdings, || render(&holdings, &objects))?;
     warn_about_namesakes(&holdings.principal, &others);
@@ -100,13 +116,13 @@ pub(super) async fn run(options: &Options, name: &str) -> Result<(), Failure> {
 /// Fails unless the caller is an admin. Only an admin of `/` may read the aliases.
 async fn read_identity_as_admin(nodes: &NodeConnection) -> Result<Identity, Failure> {
     let mut caller = nodes.whoami().await?;
-    caller.roles.retain(|held| held.role == Role::Admin);
+    caller.roles.retain(|it| it.role == Role::Admin);
     if caller.roles.is_empty() {
         return Err(
             FailureKind::Rejected.with_message("only an admin can look someone up; leave out --as to see yourself")
         );
     }
-    if caller.roles.iter().any(|held| held.namespace.is_root()) {
+    if caller.roles.iter().any(|it| it.namespace.is_root()) {
         let identity = nodes.client.get_identity().await;
         return identity.map_err(|error| nodes.to_failure("read the aliases", &error));
     }
@@ -123,8 +139,16 @@ async fn list_grants(nodes: &NodeConnection) -> Result<Vec<Grant>, Failure> {
                 namespace: namespace.path.clone(),
                 role: *role,
                 subject: subject.clone(),
+                until: None,
             }));
         }
+        let temporary = &namespace.settings.governance.temporary_roles;
+        grants.extend(temporary.iter().map(|grant| Grant {
+            namespace: namespace.path.clone(),
+            role: grant.role,
+            subject: grant.subject.clone(),
+            until: Some(grant.until),
+        }));
     }
     Ok(grants)
 }
@@ -153,7 +177,7 @@ fn render(holdings: &Holdings, objects: &RequestObjects) -> String {
     for grant in &holdings.roles {
         let cells = [
             grant.namespace.to_string(),
-            grant.role.to_string(),
+            describe_role(grant.role, grant.until),
             grant.subject.to_string(),
         ];
         roles.add_row(cells.map(Into::into));
@@ -167,6 +191,8 @@ fn render(holdings: &Holdings, objects: &RequestObjects) -> String {
 
     let approvals = dismissal_table("APPROVED REQUEST", &holdings.approvals, &person, objects);
     let unreviewed = dismissal_table("UNREVIEWED REQUEST", &holdings.unreviewed_requests, &person, objects);
+
+    let requests = rejection_table(&holdings.requests, objects);
 
     let mut parts = vec![format_fields([("Subject", person)])];
     for (table, is_empty, what) in [
@@ -182,6 +208,7 @@ fn render(holdings: &Holdings, objects: &RequestObjects) -> String {
             holdings.unreviewed_requests.is_empty(),
             "unreviewed requests that are scheduled or on standby",
         ),
+        (requests, holdings.requests.is_empty(), "other open requests"),
     ] {
         parts.push(if is_empty {
             format!("No {what}.\n")
@@ -195,15 +222,7 @@ fn render(holdings: &Holdings, objects: &RequestObjects) -> String {
 fn dismissal_table(heading: &str, requests: &[PublishRequestItem], person: &str, objects: &RequestObjects) -> Table {
     let mut table = Table::new(&[heading, "NAMESPACE", "TO DISMISS"]);
     for request in requests {
-        // The name alone could mean another request in the admin's own Kubernetes namespace.
-        let target = match objects.get(&request.id) {
-            Some(object) => format!(
-                "{} -n {}",
-                shell_quote(&object.name),
-                shell_quote(&object.kubernetes_namespace)
-            ),
-            None => request.id.to_string(),
-        };
+        let target = request_arguments(request, objects);
         // `KUBECTL_CONFMAN` would repeat `--as`.
         let command = format!("kubectl confman dismiss {target} {}", shell_quote(person));
         table.add_row([
@@ -213,4 +232,29 @@ fn dismissal_table(heading: &str, requests: &[PublishRequestItem], person: &str,
         ]);
     }
     table
+}
+
+fn rejection_table(requests: &[PublishRequestItem], objects: &RequestObjects) -> Table {
+    let mut table = Table::new(&["OPEN REQUEST", "NAMESPACE", "STATE", "TO REJECT"]);
+    for request in requests {
+        table.add_row([
+            request_name(&request.id, request.name.as_deref()).into(),
+            request.namespace.as_str().into(),
+            request.state.to_string().into(),
+            format!("kubectl confman reject {}", request_arguments(request, objects)).into(),
+        ]);
+    }
+    table
+}
+
+/// The name alone could mean another request in the admin's own Kubernetes namespace.
+fn request_arguments(request: &PublishRequestItem, objects: &RequestObjects) -> String {
+    match objects.get(&request.id) {
+        Some(object) => format!(
+            "{} -n {}",
+            shell_quote(&object.name),
+            shell_quote(&object.kubernetes_namespace)
+        ),
+        None => request.id.to_string(),
+    }
 }

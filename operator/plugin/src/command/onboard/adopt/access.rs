@@ -55,7 +55,10 @@ fn adopted_names(state: &State, plan: &Plan) -> BTreeSet<String> {
 
 /// The binding of `confman-edit` has the members of earlier runs, but also those of other teams.
 fn team_members(input: &Input, state: &State, declared: &ConfigNamespace) -> Vec<Subject> {
-    let inherited = state.ancestors.iter().filter(|_| declared.spec.inherit);
+    let inherited = state
+        .ancestors
+        .iter()
+        .filter(|_| declared.spec.inherit && declared.spec.inherit_roles != Some(false));
     let roles = inherited.chain([declared]).flat_map(|it| &it.spec.roles);
     let holders: Vec<_> = roles.flat_map(|it| [&it.editor, &it.publisher, &it.admin]).collect();
     let editing = state.bindings.iter().filter(|it| it.name_any() == EDIT_ROLE);

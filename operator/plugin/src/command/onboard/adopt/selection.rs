@@ -1,7 +1,7 @@
 //! Decides what an adoption does with each of the workload's `ConfigMap`s.
 //!
 //! A first adoption finds only `new` ones. The other cases arise when `onboard` runs again: to add a workload, to
-//! continue, or to repair one that no longer gets published values. A *folder* is the prefix of a `ConfigMap`'s keys,
+//! continue, or to repair one that no longer gets published values. A `ConfigMap`'s folder is the prefix of its keys,
 //! as `web` in `web/app.yaml`. `NAME-live` is the projection that an onboarding without `--adopt` creates.
 
 use confman_crds::{PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION};

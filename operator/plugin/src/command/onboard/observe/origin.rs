@@ -1,7 +1,7 @@
 //! Reads the path that a workload moves from.
 //!
-//! That path is the *origin*. For example, `/teams/shop` has adopted the `ConfigMap`s of Deployment `web`, and `onboard
-//! /teams/shop/web web --adopt` moves them to the new path. `adopt/transfer.rs` plans the steps.
+//! That path is the *move origin*. For example, `/teams/shop` has adopted the `ConfigMap`s of Deployment `web`, and
+//! `onboard /teams/shop/web web --adopt` moves them to the new path. `adopt/transfer.rs` plans the steps.
 
 use std::collections::{BTreeMap, BTreeSet};
 

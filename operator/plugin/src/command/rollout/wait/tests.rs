@@ -14,7 +14,7 @@ struct Recording(Vec<Value>);
 
 impl Recording {
     fn of(state: &str) -> Self {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/testdata/0.7.0/deploys");
+        let folder = Path::new("../../e2e/testdata/0.7.0/deploys");
         let file = File::open(folder.join(format!("{state}.json.gz"))).expect("a recording");
         Self(serde_json::from_reader(BufReader::new(GzDecoder::new(file))).expect("a list of objects"))
     }

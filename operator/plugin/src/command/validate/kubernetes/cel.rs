@@ -4,6 +4,7 @@ pub(super) mod syntax;
 
 use std::net::IpAddr;
 
+use confman_translate::quantity::parse_quantity;
 use ipnet::IpNet;
 use regex::Regex;
 use serde_json::Value;
@@ -104,16 +105,4 @@ fn parse_cidr(text: &str) -> Option<IpNet> {
         return None;
     }
     IpNet::new(address, bits).ok()
-}
-
-fn parse_quantity(text: &str) -> Option<f64> {
-    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
-    let (base, prefix) = unit
-        .strip_suffix('i')
-        .map_or((1000_f64, unit), |prefix| (1024.0, prefix));
-    let prefix = if prefix == "k" { "K" } else { prefix };
-    let power = ["", "K", "M", "G", "T", "P", "E"]
-        .iter()
-        .position(|known| *known == prefix)?;
-    Some(number.parse::<f64>().ok()? * base.powi(i32::try_from(power).ok()?))
 }

@@ -180,7 +180,9 @@ fn without_rules(declared: &Declared<'_>, schema: Option<SchemaBinding>) -> Name
     let governance = &declared.namespace.settings.governance;
     NamespaceSettings::from_governance(Governance {
         inherit: governance.inherit,
+        inherit_roles: governance.inherit_roles,
         roles: governance.roles.clone(),
+        temporary_roles: governance.temporary_roles.clone(),
         schema,
         ..Governance::inherited()
     })

@@ -200,7 +200,10 @@ impl<'a> Simulation<'a> {
         let mut spec = match requests::build(manifest, prunable) {
             Ok(spec) => spec?,
             Err(error) => {
-                self.results.findings.extend(manifest.field_errors(&error.to_string()));
+                let errors = error.into_each();
+                self.results
+                    .findings
+                    .extend(errors.iter().map(|error| manifest.field_error(error)));
                 return None;
             }
         };

@@ -27,7 +27,8 @@ fn find_owner<'a>(owners: &Owners<'a>, lineage: &[&str], key: &str) -> Option<&'
         .copied()
 }
 
-/// Leaves out the numbers of the message, so that a violation stays the same when its line moves.
+/// Leaves out the numbers of the message, so that a violation stays the same when its line moves. A violation has
+/// no field for the line.
 fn fingerprint(pointer: &str, message: &str) -> String {
     format!(
         "{pointer}: {}",
