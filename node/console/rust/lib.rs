@@ -1,10 +1,12 @@
 //! Serves the web console from files embedded in the binary, for nodes and for `kubectl confman ui`.
+//!
+//! A proxy may have stripped a path prefix, which only the browser knows. So every address in a response is relative.
 
 mod login;
 
 use bytes::Bytes;
 use http::header::{
-    ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HOST, LOCATION,
+    ACCEPT, ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HOST, LOCATION,
     REFERRER_POLICY, VARY, X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS,
 };
 use http::response::Builder;
@@ -19,11 +21,14 @@ const FILES: &[(&str, &[u8], &[u8])] = include!(concat!(env!("OUT_DIR"), "/files
 const INDEX_PAGE: &str = "index.html";
 /// Replaced in the page by the Content Security Policy nonce that lets libraries add styles.
 const NONCE_PLACEHOLDER: &str = "__CSP_NONCE__";
+/// Redirects from `/`. A `Location` cannot, since a proxy sends both `/confman` and `/confman/` here.
+const START_SCRIPT: &str = r#"location.replace(location.origin + location.pathname.replace(/\/?$/, "/ui/"))"#;
 
 /// Any path outside [`PREFIX`] redirects to it.
 pub fn respond(path: &str, headers: &HeaderMap, login: &Login) -> Response<Bytes> {
     let response = match path.strip_prefix(PREFIX) {
-        None => Some(redirect(PREFIX)),
+        None if path == "/" && accepts_html(headers) => start_response(),
+        None => Some(redirect(&format!("{}ui/", way_up(path.trim_start_matches('/'))))),
         Some("config.json") => serde_json::to_vec(login).ok().and_then(|json| {
             let builder = response_builder("config.json", "no-store", login, None);
             builder.body(json.into()).ok()
@@ -32,7 +37,7 @@ pub fn respond(path: &str, headers: &HeaderMap, login: &Login) -> Response<Bytes
             Some(found) => file_response(name, found, headers, login),
             None if name.starts_with("assets/") => Some(empty_response(StatusCode::NOT_FOUND)),
             // Client-side routing: every other path is a view, and gets the index page.
-            None => index_response(login),
+            None => index_response(name, login),
         },
     };
     response.unwrap_or_else(|| empty_response(StatusCode::INTERNAL_SERVER_ERROR))
@@ -68,11 +73,40 @@ fn find_file(name: &str) -> Option<(Bytes, Option<Bytes>)> {
     Some((Bytes::from_static(plain), Some(Bytes::from_static(gzip))))
 }
 
-fn index_response(login: &Login) -> Option<Response<Bytes>> {
+/// The relative address that leads from `path` back to the directory that it is relative to.
+fn way_up(path: &str) -> String {
+    format!("./{}", "../".repeat(path.matches('/').count()))
+}
+
+fn new_nonce() -> Option<String> {
     let mut random = [0; 16];
     getrandom::fill(&mut random).ok()?;
-    let nonce = hex::encode(random);
-    let page = String::from_utf8_lossy(&find_file(INDEX_PAGE)?.0).replace(NONCE_PLACEHOLDER, &nonce);
+    Some(hex::encode(random))
+}
+
+fn accepts_html(headers: &HeaderMap) -> bool {
+    let accepted = headers.get(ACCEPT).and_then(|line| line.to_str().ok());
+    accepted.is_some_and(|line| line.contains("text/html"))
+}
+
+fn start_response() -> Option<Response<Bytes>> {
+    let nonce = new_nonce()?;
+    let policy = format!("default-src 'none'; script-src 'nonce-{nonce}'; frame-ancestors 'none'");
+    let page = format!("<!doctype html><title>Confman</title><script nonce=\"{nonce}\">{START_SCRIPT}</script>");
+    Response::builder()
+        .header(CONTENT_TYPE, media_type(INDEX_PAGE))
+        .header(CACHE_CONTROL, "no-store")
+        .header(CONTENT_SECURITY_POLICY, policy)
+        .body(page.into())
+        .ok()
+}
+
+/// `view` is the path below [`PREFIX`].
+fn index_response(view: &str, login: &Login) -> Option<Response<Bytes>> {
+    let nonce = new_nonce()?;
+    let page = String::from_utf8_lossy(&find_file(INDEX_PAGE)?.0)
+        .replace(NONCE_PLACEHOLDER, &nonce)
+        .replace("\"./assets/", &format!("\"{}assets/", way_up(view)));
     response_builder(INDEX_PAGE, "no-store", login, Some(&nonce))
         .body(page.into())
         .ok()
@@ -97,6 +131,7 @@ fn file_response(
     }
 }
 
+/// Every read of a view calls this, so it must not allocate, as a typed header would.
 pub fn accepts_gzip(headers: &HeaderMap) -> bool {
     let lines = headers.get_all(ACCEPT_ENCODING).into_iter();
     let mut codings = lines
@@ -179,7 +214,16 @@ mod tests {
         });
         assert_ne!(nonces[0], nonces[1]);
         assert_eq!(get("/ui/assets/gone.js").status(), 404);
-        assert_eq!(get("/ui").headers()[LOCATION], "/ui/");
+    }
+
+    #[test]
+    fn redirects_keep_a_prefix_that_a_proxy_has_stripped() {
+        let login = login("https://id.example");
+        for (path, location) in [("/", "./ui/"), ("/ui", "./ui/"), ("/launch/used", "./../ui/")] {
+            assert_eq!(respond(path, &HeaderMap::new(), &login).headers()[LOCATION], location);
+        }
+        let page = respond("/", &headers(ACCEPT, "text/html,*/*"), &login);
+        assert!(String::from_utf8_lossy(page.body()).contains(START_SCRIPT));
     }
 
     #[test]

@@ -9,6 +9,7 @@ import { type Config, useSession } from "./auth/session";
 import { SignIn } from "./auth/SignIn";
 import { ErrorBoundary } from "./components/ErrorBoundary";
 import { onDemand } from "./components/onDemand";
+import { OverlayHost } from "./components/overlays";
 import { Empty, ErrorAlert, Loading } from "./components/states";
 import { Shell } from "./layout/Shell";
 import { NowPage } from "./pages/now/NowPage";
@@ -16,7 +17,8 @@ import { RequestPage } from "./pages/request/RequestPage";
 import { cspNonce, theme } from "./theme";
 import { BASE } from "./urls";
 
-// A reviewer needs only the first page and the request page.
+// The review of one request needs only the first page and the request page.
+const ReviewPage = onDemand("review", async () => (await import("./pages/review/ReviewPage")).ReviewPage);
 const BrowsePage = onDemand("browse", async () => (await import("./pages/browse/BrowsePage")).BrowsePage);
 const HistoryPage = onDemand("history", async () => (await import("./pages/HistoryPage")).HistoryPage);
 const ComparePage = onDemand("compare", async () => (await import("./pages/compare/ComparePage")).ComparePage);
@@ -65,12 +67,14 @@ function SignedIn({ config }: { config: Config }): ReactNode {
   }
   return (
     <LoginContext value={{ config, me: whoami.data }}>
-      <Shell>
-        {/* Each page starts afresh, but the namespace tree stays as it was left. */}
-        <ErrorBoundary key={path.startsWith("/browse") ? "/browse" : path}>
-          <Routes />
-        </ErrorBoundary>
-      </Shell>
+      <OverlayHost>
+        <Shell>
+          {/* Each page starts afresh, but the namespace tree stays as it was left. */}
+          <ErrorBoundary key={path.startsWith("/browse") ? "/browse" : path}>
+            <Routes />
+          </ErrorBoundary>
+        </Shell>
+      </OverlayHost>
     </LoginContext>
   );
 }
@@ -84,6 +88,7 @@ function Routes(): ReactNode {
     <Switch>
       <Route path="/" component={NowPage} />
       <Route path="/requests/:id">{({ id }) => <RequestPage id={id} />}</Route>
+      <Route path="/review" component={ReviewPage} />
       <Route path="/browse/*?">{(parameters) => <BrowsePage namespace={namespaceOf(parameters)} />}</Route>
       <Route path="/edit/*?">{(parameters) => <EditPage namespace={namespaceOf(parameters)} />}</Route>
       <Route path="/history/*?">{(parameters) => <HistoryPage namespace={namespaceOf(parameters)} />}</Route>

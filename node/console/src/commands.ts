@@ -17,6 +17,7 @@ export function pluginTarget({ object, governance }: PublishRequest): string[] |
 }
 
 export function kubectlReview(request: PublishRequest, action: ReviewAction): string | undefined {
+  if (request.governance && action === "withdraw") return undefined;
   // Nodes do not tell the name of their ConfmanCluster. This lists the change with the command that decides it.
   if (request.governance?.cluster) return "kubectl confman review";
   const target = pluginTarget(request);
@@ -24,10 +25,12 @@ export function kubectlReview(request: PublishRequest, action: ReviewAction): st
   return target && shellCommand(["kubectl", "confman", action, ...target, ...digest]);
 }
 
-export function curlReview({ id, digest }: PublishRequest, action: ReviewAction): string {
-  const body = shellCommand(["--json", JSON.stringify({ digest })]);
-  const path = shellCommand([`/api/v1/publish-requests/${id}/${action}`]);
-  return `curl -H "Authorization: Bearer $CONFMAN_TOKEN" ${body} "$CONFMAN_URL"${path}`;
+/** The governance change of an object is withdrawn by taking it out of the spec. */
+export function kubectlEditSpec({ governance }: PublishRequest): string {
+  const claim = governance?.settings?.claim;
+  if (claim) return shellCommand(["kubectl", "edit", "confignamespace", claim.name, "-n", claim.kubernetesNamespace]);
+  // Nodes do not tell the name of their ConfmanCluster.
+  return "kubectl get confmanclusters -A\nkubectl edit confmancluster NAME -n NAMESPACE";
 }
 
 /** A double-quoted YAML scalar on one line, which no parser reads as anything but this string. */

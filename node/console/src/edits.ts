@@ -4,6 +4,7 @@ import type { UseQueryResult } from "@tanstack/react-query";
 import { useMemo, useSyncExternalStore } from "react";
 
 import { cachedDrafts, useDrafts } from "./api/drafts";
+import { noteAction } from "./api/mutation";
 import { useValues } from "./api/queries";
 import type { Draft, EffectiveValue, KeyChange } from "./api/types";
 import { jsonError } from "./api/writes";
@@ -25,6 +26,8 @@ export interface Edit {
   /** The namespace's own version when the edit began, 0 for none. */
   expectedVersion: number;
   isDeleted?: boolean;
+  /** True if it began without a line break. Enter after such a value then adds none, unless more text follows. */
+  isOneLine?: boolean;
   /** Secrets are masked, and are never written to the browser's storage. */
   isSecret?: boolean;
   /** The digest of the draft that this was loaded from or saved as. */
@@ -53,11 +56,13 @@ export const NOTHING_UNSENT: Unsent = { edits: [], reason: "" };
 
 export function editOfChange(change: KeyChange, expectedVersion: number): Edit {
   const format = (["json", "secretRef", "binary"] as const).find((each) => change[each] != null) ?? "text";
+  const text = change[format] ?? "";
   return {
     key: change.key,
     format,
-    text: change[format] ?? "",
+    text,
     expectedVersion,
+    isOneLine: !text.includes("\n"),
     isDeleted: change.operation === "Delete",
   };
 }
@@ -66,7 +71,7 @@ export function editOf(key: string, stored: Stored | undefined, expectedVersion:
   if (stored?.value !== undefined && !stored.sensitive) return editOfChange(putOf(key, stored), expectedVersion);
   const isText = !stored?.type || stored.type === "string" || stored.type === "binary";
   const format = stored?.type === "secret-ref" ? "secretRef" : isText ? "text" : "json";
-  return { key, format, text: "", expectedVersion, isSecret: stored?.sensitive };
+  return { key, format, text: "", expectedVersion, isOneLine: true, isSecret: stored?.sensitive };
 }
 
 /** A draft may not say which version it edits. If it is older than the live one, it conflicts with all of that. */
@@ -80,16 +85,24 @@ export function editOfDraft(draft: Draft, live: EffectiveValue | undefined): Edi
   return { ...edit, isSecret: draft.sensitive, isDeleted: draft.deleted === true, draft: draft.digest, isSaved: true };
 }
 
+/** The text that an edit stores. */
+export function storedText({ format, text, isOneLine }: Edit): string {
+  return isOneLine && format !== "json" ? text.replace(/^([^\r\n]*)\r?\n\s*$/, "$1") : text;
+}
+
 export function patched(edit: Edit, patch: Partial<Edit>): Edit {
   const next = { ...edit, ...patch };
   // A saved secret cannot be saved again with another version, since the browser does not have it.
   const keepsVersion = next.expectedVersion === edit.expectedVersion || edit.isSecret;
-  const isSame = next.text === edit.text && next.format === edit.format && next.isDeleted === edit.isDeleted;
+  const isSame =
+    storedText(next) === storedText(edit) && next.format === edit.format && next.isDeleted === edit.isDeleted;
   return { ...next, isSaved: patch.isSaved ?? (edit.isSaved && isSame && keepsVersion) };
 }
 
 /** What keeps an edit from being sent at all. Everything else is for the node to judge. */
-export function incompleteness({ format, text, isDeleted, isSecret, isSaved, merged }: Edit): string | undefined {
+export function incompleteness(edit: Edit): string | undefined {
+  const { format, isDeleted, isSecret, isSaved, merged } = edit;
+  const text = storedText(edit);
   if (merged && !isDeleted && firstMarkerLine(text) !== undefined)
     return "Choose between your lines (ours) and the live ones (theirs), and remove the conflict markers.";
   if (isDeleted || isSaved) return undefined;
@@ -100,7 +113,9 @@ export function incompleteness({ format, text, isDeleted, isSecret, isSaved, mer
   return error && (isSecret ? "This is not JSON." : `This is not JSON: ${error}`);
 }
 
-export function changeOf({ key, format, text, expectedVersion, isDeleted, isSecret, isSaved, draft }: Edit): KeyChange {
+export function changeOf(edit: Edit): KeyChange {
+  const { key, format, expectedVersion, isDeleted, isSecret, isSaved, draft } = edit;
+  const text = storedText(edit);
   if (isDeleted) return { key, operation: "Delete", expectedVersion };
   return isSecret && isSaved && text === ""
     ? { key, draft, expectedVersion }
@@ -174,6 +189,8 @@ export function useUnsent(namespace: string): UnsentState {
       [local, drafts.data, me, own],
     ),
     update: (change) => {
+      // Adding or removing an edit moves other buttons under the pointer.
+      noteAction();
       // A caller that has awaited a write holds an older `drafts`.
       const newest = cachedDrafts(namespace);
       write(name, change(newest ? mergeDrafts(read(name), newest, me, own) : read(name)));

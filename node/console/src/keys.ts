@@ -51,6 +51,10 @@ export function keyOfPointer(pointer: string): string | undefined {
   return key ? storedKey(key) : undefined;
 }
 
+export function pointerOf(key: string): string {
+  return `/${key.replaceAll("~", "~0").replaceAll("/", "~1")}`;
+}
+
 /** What follows the key names members of its value, and so stays as it is. */
 export function shownPointer(pointer: string): string {
   return shownKey(keyOfPointer(pointer) ?? "") + pointer.replace(/^\/[^/]*/, "");

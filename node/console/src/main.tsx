@@ -19,6 +19,9 @@ import { cspNonce } from "./theme";
 
 // For the style element with which dialogs lock scrolling.
 setNonce(cspNonce());
+// Browsers resolve the icon's relative address again for each view.
+const icon = document.querySelector<HTMLLinkElement>("link[rel=icon]");
+icon?.setAttribute("href", icon.href);
 ignoreRepeatedClicks();
 void start();
 

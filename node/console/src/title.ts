@@ -9,6 +9,7 @@ interface Summary {
   keys?: number | null;
   reason?: string | null;
   deletesNamespace?: boolean;
+  deletesSubtree?: boolean;
   recoversAdmins?: boolean;
 }
 
@@ -34,6 +35,7 @@ export function reasonOf({ operation, reason }: Summary): string | undefined {
 
 /** The first line of the reason, like the subject of a commit. */
 export function titleOf(request: Summary, maxLength = MAX_TITLE): string {
+  if (request.deletesSubtree) return "Delete this namespace and everything below it";
   if (request.deletesNamespace) return "Delete this namespace";
   if (request.recoversAdmins) return "Recover root admins";
   const first = reasonOf(request)?.trim().split(/\r?\n/)[0] ?? "";

@@ -1,5 +1,5 @@
 // Finds what a newer node has put into a request, and this console cannot show. Nobody should approve that unseen.
-import type { ErasureTarget, GovernanceChange, PublishRequest, Schemas } from "./api/types";
+import type { ErasureTarget, GovernanceChange, PublishRequest, Schemas, SubtreeNamespace } from "./api/types";
 
 /** The compiler requires every name, so a member that is added to the API cannot be forgotten here. */
 type Known<Name extends string> = Record<Name, true>;
@@ -14,6 +14,7 @@ const REQUEST_MEMBERS: Known<keyof PublishRequest> = {
   changes: true,
   contributors: true,
   deletesNamespace: true,
+  deletesSubtree: true,
   delivery: true,
   digest: true,
   erasure: true,
@@ -87,12 +88,35 @@ const ERASURE_KINDS: Known<ErasureTarget["kind"]> = {
   place: true,
 };
 
+const SUBTREE_MEMBERS: Known<keyof Schemas["SubtreeView"]> = {
+  apiKeys: true,
+  digest: true,
+  hiddenNamespaces: true,
+  namespaces: true,
+};
+
+const SUBTREE_NAMESPACE_MEMBERS: Known<keyof SubtreeNamespace> = {
+  contentRevision: true,
+  drafts: true,
+  hasSchema: true,
+  hasUnfinishedRollout: true,
+  keys: true,
+  managedBy: true,
+  path: true,
+  requests: true,
+  roles: true,
+  rulesDigest: true,
+  temporaryRoles: true,
+  webhooks: true,
+};
+
 function missingFrom(known: object, names: string[]): string[] {
   return names.filter((name) => !Object.hasOwn(known, name));
 }
 
 /** Why this console must not approve, publish or amend the request. Undefined if it can show all of it. */
 export function unknownContentRefusal(request: PublishRequest): string | undefined {
+  const subtree = request.review?.subtree;
   const changes = request.changes ?? [];
   const operations = [request, ...changes].map(({ operation }) => operation);
   const erasureKinds = (request.erasure?.targets ?? []).map(({ kind }) => kind);
@@ -103,6 +127,8 @@ export function unknownContentRefusal(request: PublishRequest): string | undefin
     ...missingFrom(GOVERNANCE_KINDS, Object.keys(request.governance ?? {})),
     ...missingFrom(ERASURE_MEMBERS, Object.keys(request.erasure ?? {})),
     ...missingFrom(ERASURE_KINDS, erasureKinds),
+    ...missingFrom(SUBTREE_MEMBERS, Object.keys(subtree ?? {})),
+    ...missingFrom(SUBTREE_NAMESPACE_MEMBERS, subtree?.namespaces.flatMap(Object.keys) ?? []),
   ]);
   if (names.size === 0) return undefined;
   return (

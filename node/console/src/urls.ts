@@ -4,7 +4,9 @@ import { navigate, useSearch } from "wouter/use-browser-location";
 
 import { shownKey } from "./keys";
 
-export const BASE = "/ui";
+/** The path below which a proxy serves the node, such as `/confman`, or empty. This script was loaded from there. */
+export const PREFIX = /^(.*)\/ui\/assets\/[^/]+$/.exec(new URL(import.meta.url).pathname)?.[1] ?? "";
+export const BASE = `${PREFIX}/ui`;
 
 type Query = Record<string, string | number | null | undefined>;
 
@@ -20,6 +22,7 @@ function withQuery(path: string, query: Query, parameters = new URLSearchParams(
 export const urls = {
   inbox: (query: Query = {}): string => withQuery("/", query),
   request: (id: string): string => `/requests/${encodeURIComponent(id)}`,
+  review: (query: Query = {}): string => withQuery("/review", query),
   browse: (namespace: string, query: Query = {}): string => withQuery(`/browse${namespace}`, query),
   edit: (namespace: string, key?: string): string => withQuery(`/edit${namespace}`, { key }),
   history: (namespace: string, key: string, to?: number): string => withQuery(`/history${namespace}`, { key, to }),

@@ -1,5 +1,5 @@
 // Values as people read them. JSON.parse loses nothing of a stored value: nodes refuse numbers that a double would round.
-import type { KeyChange } from "./api/types";
+import type { DiffEntry, KeyChange } from "./api/types";
 import { formatBytes, shortDigest } from "./text";
 
 /** One side of a comparison. */
@@ -44,6 +44,18 @@ export function contentOf(stored: Stored | undefined): Content {
   return { kind: "value", type: stored.type ?? typeOf(stored.value), value: stored.value };
 }
 
+/** The old and new content in an entry of a node's diff. */
+export function sidesOfEntry(entry: DiffEntry): Record<"before" | "after", Content> {
+  const side = (value: unknown, binary: DiffEntry["beforeBinary"], isSecretRef?: boolean): Content => {
+    if (binary) return { kind: "binary", ...binary };
+    return value === undefined ? MASKED : contentOf({ value, type: isSecretRef ? "secret-ref" : undefined });
+  };
+  return {
+    before: entry.op === "add" ? ABSENT : side(entry.before, entry.beforeBinary, entry.beforeSecretRef),
+    after: entry.op === "remove" ? ABSENT : side(entry.value, entry.afterBinary, entry.afterSecretRef),
+  };
+}
+
 export function typeName(content: Content): string | undefined {
   if (content.kind === "value") return content.type;
   return content.kind === "binary" ? "binary" : undefined;
@@ -55,6 +67,32 @@ export function formatJson(value: unknown): string {
   const sorted = (_: string, each: unknown): unknown =>
     isObject(each) ? Object.fromEntries(Object.entries(each).sort(byName)) : each;
   return JSON.stringify(value, sorted, 2);
+}
+
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g;
+
+/** Changes only the space between tokens. Parsing would round the 64-bit integers of a schema, and reorder members. */
+export function indentJson(text: string): string {
+  let depth = 0;
+  const newLine = (): string => `\n${"  ".repeat(depth)}`;
+  return text.replace(JSON_TOKEN, (token) => {
+    switch (token) {
+      case "{":
+      case "[":
+        depth++;
+        return token + newLine();
+      case "}":
+      case "]":
+        depth--;
+        return newLine() + token;
+      case ",":
+        return token + newLine();
+      case ":":
+        return ": ";
+      default:
+        return token.startsWith('"') ? token : token.replace(/\s/g, "");
+    }
+  });
 }
 
 /** Strings are bare, unless `quoted`: beside another type, "1" must not look like 1. */

@@ -1,6 +1,7 @@
 import createClient from "openapi-fetch";
 
 import { authHeaders, expire, renewIfDue } from "../auth/session";
+import { PREFIX } from "../urls";
 import { isObject } from "../values";
 import { connectionLost, connectionWorks } from "./connection";
 import type { paths } from "./openapi";
@@ -67,6 +68,7 @@ export async function send(request: Request): Promise<Response> {
 }
 
 export const api = createClient<paths>({
+  baseUrl: PREFIX,
   fetch: send,
   // Some proxies refuse %2F, so `{path}` keeps its slashes: namespaceTarget and keyTarget escape it. Empty is the root.
   pathSerializer: (template, parameters) =>

@@ -9,11 +9,18 @@ import { once } from "./writes";
 const ROUTE = "/api/v1/publish-requests/{id}/comments";
 
 /** Oldest first. */
-export function useComments(id: string, ofAllRevisions = false): UseQueryResult<Comment[]> {
+export function readComments(id: string, ofAllRevisions: boolean): Promise<Comment[]> {
   const allRevisions = ofAllRevisions ? "true" : undefined;
   const read = (cursor?: string): Promise<Schemas["CommentPage"]> =>
     dataOf(api.GET(ROUTE, { params: { path: { id }, query: { ...fresh(), limit: MAX_PAGE, cursor, allRevisions } } }));
-  return useQuery({ queryKey: ["workflow", "comments", id, allRevisions], queryFn: () => allPages(read) });
+  return allPages(read);
+}
+
+export function useComments(id: string, ofAllRevisions = false): UseQueryResult<Comment[]> {
+  return useQuery({
+    queryKey: ["workflow", "comments", id, ofAllRevisions],
+    queryFn: () => readComments(id, ofAllRevisions),
+  });
 }
 
 export function useAddComment(

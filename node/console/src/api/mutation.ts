@@ -3,8 +3,12 @@
 import { hashKey, useMutation, type UseMutationOptions, type UseMutationResult } from "@tanstack/react-query";
 import { useRef } from "react";
 
-/** Whether a mutation has started since the first click of the latest series of clicks. */
+/** Whether a mutation has started, or an edit has changed, since the first click of the latest series of clicks. */
 let hasActed = false;
+
+export function noteAction(): void {
+  hasActed = true;
+}
 
 /**
  * Ignores the rest of a double click whose first click started a mutation. A node can answer between the two clicks,
@@ -39,7 +43,7 @@ export function useSingleMutation<Data, Variables = void>(
     const calls = running.current;
     if (calls.has(name)) return;
     calls.add(name);
-    hasActed = true;
+    noteAction();
     // The caller finds a failure in `error`.
     const release = (): boolean => calls.delete(name);
     // eslint-disable-next-line no-restricted-properties -- This is the guarded call.

@@ -14,7 +14,8 @@ import { storedKey } from "../keys";
 import { keyTarget, namespaceTarget } from "../paths";
 import { isOnStandby } from "../terms";
 import { requestName } from "../title";
-import { type Content, contentOf } from "../values";
+import { BASE } from "../urls";
+import { type Content, contentOf, sidesOfEntry } from "../values";
 import { api, dataOf, fresh, hasStatus, isRefusal, send } from "./client";
 import { deliveriesInterval, namespacesInterval, requestInterval } from "./polling";
 import type { ConfigSet, EffectiveValue, Namespace, PublishRequest, Schemas } from "./types";
@@ -102,12 +103,13 @@ export function useWhoami(): UseQueryResult<Schemas["WhoamiView"]> {
   });
 }
 
-export function useNamespaces(): UseQueryResult<Namespace[]> {
+export function useNamespaces({ refetchOnMount = true } = {}): UseQueryResult<Namespace[]> {
   const read = (cursor?: string): Promise<Page<unknown>> =>
     dataOf(api.GET("/api/v1/namespaces", { params: { query: { ...fresh(), limit: MAX_PAGE, cursor } } }));
   return useQuery({
     queryKey: ["governance", "namespaces"],
     queryFn: () => allPages(read) as Promise<Namespace[]>,
+    refetchOnMount,
     refetchInterval: ({ state }) => namespacesInterval(state.data, Date.now()),
   });
 }
@@ -119,7 +121,8 @@ export function useNamespace(path: string): Namespace | undefined {
 
 /** True once it is known that this login cannot read the namespace, or that it does not exist. */
 export function useIsUnreadable(path: string): boolean {
-  return useNamespaces().data?.every((namespace) => namespace.path !== path) === true;
+  // Rows that scroll into view ask this, and must not each read the list again.
+  return useNamespaces({ refetchOnMount: false }).data?.every((namespace) => namespace.path !== path) === true;
 }
 
 export async function readRequest(id: string): Promise<PublishRequest> {
@@ -264,8 +267,7 @@ export function useVersion(reference: VersionReference | undefined): UseQueryRes
       const params = { path: { path: keyTarget(namespace, key, ":diff") }, query };
       const { diff } = (await dataOf(api.GET("/api/v1/history/{path}", { params }))) as Schemas["VersionDiffView"];
       const [entry] = diff.entries;
-      if (entry?.afterBinary) return { kind: "binary", ...entry.afterBinary };
-      return contentOf({ value: entry?.value, sensitive: diff.masked });
+      return entry ? sidesOfEntry(entry).after : contentOf({ sensitive: diff.masked });
     },
   });
 }
@@ -276,7 +278,7 @@ export function useConfigSets(namespace: string, enabled: boolean): ConfigSet[] 
     queryKey: ["values", namespace, "config-sets"],
     enabled,
     queryFn: async () => {
-      const response = await send(new Request(`/ui/config-sets?${new URLSearchParams({ namespace })}`));
+      const response = await send(new Request(`${BASE}/config-sets?${new URLSearchParams({ namespace })}`));
       const { items } = (await response.json()) as { items: ConfigSet[] };
       return items.map((set) => ({ ...set, keys: set.keys.map(storedKey) }));
     },

@@ -3,7 +3,7 @@ import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { namespaceTarget } from "../paths";
 import { api, dataOf, hasStatus } from "./client";
 import { rolloutInterval } from "./polling";
-import type { Rollout, Schemas } from "./types";
+import type { Rollout } from "./types";
 
 const ROUTE = "/api/v1/rollouts/{path}";
 
@@ -19,8 +19,4 @@ export function useRollout(namespace: string, enabled = true): UseQueryResult<Ro
       }),
     refetchInterval: ({ state }) => rolloutInterval(state.data),
   });
-}
-
-export function decideRollout(namespace: string, body: Schemas["RolloutDecisionBody"]): Promise<Rollout> {
-  return dataOf(api.POST(ROUTE, { params: { path: { path: namespaceTarget(namespace) } }, body }));
 }

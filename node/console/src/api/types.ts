@@ -41,6 +41,21 @@ export interface GovernanceChange {
   stampKey?: unknown;
 }
 
+export interface SubtreeNamespace {
+  path: string;
+  keys: string[];
+  drafts: string[];
+  requests: string[];
+  roles: Record<string, string[]>;
+  temporaryRoles: Schemas["TemporaryRole"][];
+  webhooks: string[];
+  hasSchema: boolean;
+  hasUnfinishedRollout: boolean;
+  managedBy?: KubernetesObject | null;
+  contentRevision: number;
+  rulesDigest: string;
+}
+
 export type Refusal = Schemas["RefusalView"];
 
 export type Delivery = Schemas["DeliveryView"];

@@ -1,8 +1,7 @@
 import { keepPreviousData, useQuery, type UseQueryResult } from "@tanstack/react-query";
 
-import { shownKey } from "../keys";
-import { keyTarget } from "../paths";
-import { api, dataOf, isRefusal } from "./client";
+import { pointerOf, shownKey } from "../keys";
+import { api, ApiError, dataOf, isRefusal } from "./client";
 import type { KeyChange, PublishRequest, ReviewAction, Schemas, Submission } from "./types";
 
 /** How long after the last keystroke a dry run starts. */
@@ -29,13 +28,29 @@ export function serialize({ changes, ...rest }: Submission): string {
   return changes ? withMember(rest, `"changes":[${changes.map(change).join(",")}]`) : JSON.stringify(rest);
 }
 
-async function post(submission: Submission, dryRun: boolean, idempotencyKey?: string): Promise<PublishRequest> {
+/** The node names an invalid change by its position. People know it by its key, as they do a schema's violations. */
+function withKey(error: unknown, changes: KeyChange[] = []): never {
+  if (!(error instanceof ApiError)) throw error;
+  const { field, detail, limit } = error.problem;
+  const key = changes.find((_, index) => field?.startsWith(`changes[${index}]`))?.key;
+  if (!field || key === undefined) throw error;
+  const message =
+    detail.replace(`${field}: `, "").replace(field, "the value") +
+    (limit && !detail.includes(limit) ? ` (${limit})` : "");
+  throw new ApiError({ ...error.problem, violations: [{ pointer: pointerOf(key), keyword: "", message }] });
+}
+
+async function post(
+  submission: Submission,
+  query: { dryRun?: string; digest?: string },
+  idempotencyKey?: string,
+): Promise<PublishRequest> {
   const call = api.POST("/api/v1/publish-requests", {
-    params: { query: dryRun ? { dryRun: "true" } : {}, header: { "Idempotency-Key": idempotencyKey } },
+    params: { query, header: { "Idempotency-Key": idempotencyKey } },
     body: submission,
     bodySerializer: () => serialize(submission),
   });
-  return (await dataOf(call)) as PublishRequest;
+  return (await dataOf(call).catch((error: unknown) => withKey(error, submission.changes))) as PublishRequest;
 }
 
 /** What submitting would come to. While a newer submission is checked, the last answer stays as placeholder data. */
@@ -45,7 +60,7 @@ export function useDryRun(submission: Submission | undefined): UseQueryResult<Pu
     enabled: submission !== undefined,
     gcTime: 0,
     placeholderData: submission && keepPreviousData,
-    queryFn: () => post(submission as Submission, true),
+    queryFn: () => post(submission as Submission, { dryRun: "true" }),
   });
 }
 
@@ -64,8 +79,9 @@ export async function once<T>(write: unknown, send: (idempotencyKey: string) => 
   }
 }
 
-export function submit(submission: Submission): Promise<PublishRequest> {
-  return once(submission, (key) => post(submission, false, key));
+/** With the `digest` of a dry run, the node refuses a request that would do anything else. */
+export function submit(submission: Submission, digest?: string): Promise<PublishRequest> {
+  return once([submission, digest], (key) => post(submission, { digest }, key));
 }
 
 /** The digest is that of the request on the screen, so the decision holds for nothing else. */
@@ -73,32 +89,12 @@ export async function decide(
   { id, digest }: Pick<PublishRequest, "id" | "digest">,
   action: ReviewAction,
   comment: string,
-): Promise<void> {
+): Promise<PublishRequest> {
   const body = { digest, comment: comment.trim() || undefined };
-  await api.POST("/api/v1/publish-requests/{id}/{action}", { params: { path: { id, action } }, body });
+  const call = api.POST("/api/v1/publish-requests/{id}/{action}", { params: { path: { id, action } }, body });
+  return (await dataOf(call)) as PublishRequest;
 }
 
 export async function dismissApproval(id: string, body: Schemas["DismissalBody"]): Promise<void> {
   await api.POST("/api/v1/publish-requests/{id}/dismiss", { params: { path: { id } }, body });
-}
-
-/** Activates the standby change `id`, or ends its activation. */
-export async function activate(id: string, body: Schemas["ActivationBody"]): Promise<void> {
-  await once([id, body], (key) =>
-    api.POST("/api/v1/publish-requests/{id}/activate", {
-      params: { path: { id }, header: { "Idempotency-Key": key } },
-      body,
-    }),
-  );
-}
-
-/** Returns the request if the namespace has rollbacks reviewed after all. */
-export async function rollBack(namespace: string, key: string, body: Schemas["RollbackBody"]): Promise<string | null> {
-  const path = { path: keyTarget(namespace, key) };
-  const result = await once([path, body], (idempotencyKey) =>
-    dataOf(
-      api.POST("/api/v1/rollback/{path}", { params: { path, header: { "Idempotency-Key": idempotencyKey } }, body }),
-    ),
-  );
-  return "id" in result ? result.id : null;
 }

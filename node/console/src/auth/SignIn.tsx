@@ -12,7 +12,7 @@ import { ErrorAlert, Notice } from "../components/states";
 import { Visible } from "../components/Visible";
 import logo from "../logo.svg";
 import { capitalized } from "../text";
-import { BASE, urls } from "../urls";
+import { BASE, PREFIX, urls } from "../urls";
 import type { Provider } from "./oidc";
 import { type Config, signIn, signInAsSampleUser } from "./session";
 
@@ -46,7 +46,7 @@ export function SignIn({ config, error }: { config: Config; error: unknown }): R
 
 /** Unless the address names a page, starts at the newest request that waits for the user. */
 async function continueAs(user: { name: string; token: string }): Promise<void> {
-  const page = await fetch("/api/v1/publish-requests?waiting-for=me", {
+  const page = await fetch(`${PREFIX}/api/v1/publish-requests?waiting-for=me`, {
     headers: { Authorization: `Bearer ${user.token}` },
   })
     .then((response) => response.json() as Promise<Partial<Schemas["PublishRequestPage"]>>)

@@ -21,9 +21,10 @@ export function useLogin(): Login {
 const ROLES = ["viewer", "secretReader", "editor", "publisher", "admin"] as const;
 type Role = (typeof ROLES)[number];
 
-/** Also looks at the namespaces above, since `whoami` lists at most 1,000 roles. */
+/** `whoami` lists at most 1,000 roles. For a namespace that it leaves out, those above stand in. */
 function hasRole({ roles }: Login["me"], { path, effective }: Namespace, needed: Role): boolean {
-  const paths = [path, ...(effective?.inheritsFrom ?? [])];
+  const isListed = roles.some(({ namespace }) => namespace === path);
+  const paths = isListed ? [path] : (effective?.inheritsFrom ?? []);
   const enough: string[] = ROLES.slice(ROLES.indexOf(needed));
   return roles.some(
     ({ role, namespace }) =>
@@ -41,7 +42,7 @@ export function useIsAdmin(namespace: Namespace | undefined): boolean {
   return namespace !== undefined && hasRole(me, namespace, "admin");
 }
 
-/** While review is off, a root admin's governance changes need no approval. They have no dry run that would tell. */
+/** While review is off, a root admin's governance changes need no approval. */
 export function useGovernsAlone(): boolean {
   const { clusterOwner, roles } = useLogin().me;
   return Boolean(clusterOwner) && roles.some(({ role, namespace }) => role === "admin" && namespace === "/");

@@ -2,7 +2,7 @@
 import { ErrorResponse, type IdTokenClaims, OidcClient, type RefreshState, WebStorageStateStore } from "oidc-client-ts";
 import { navigate } from "wouter/use-browser-location";
 
-import { load, save } from "../storage";
+import { load, save, scoped } from "../storage";
 import { BASE } from "../urls";
 
 const TIMEOUT_SECONDS = 10;
@@ -40,7 +40,7 @@ function clientOf(provider: Provider): OidcClient {
     client_id: provider.clientId,
     scope: [...new Set(["openid", ...provider.scopes])].join(" "),
     redirect_uri: `${location.origin}${BASE}/callback`,
-    stateStore: new WebStorageStateStore({ store: sessionStorage }),
+    stateStore: new WebStorageStateStore({ store: sessionStorage, prefix: scoped("oidc.") }),
     requestTimeoutInSeconds: TIMEOUT_SECONDS,
   });
 }
@@ -56,6 +56,15 @@ export async function beginLogin(provider: Provider, prompt?: "none"): Promise<v
   else location.assign(request.url);
 }
 
+/** The provider's code stays at the end, since its admin will ask for it. */
+function refusalOf({ name }: Provider, { error, error_description }: ErrorResponse): string {
+  const advice =
+    error === "access_denied"
+      ? `The sign-in was cancelled, or ${name} does not let your account use Confman. Try again, or ask its admin.`
+      : `${name} could not sign you in. Try again, or ask its admin.`;
+  return `${advice} It answered: ${[error_description, error].filter(Boolean).join(", ")}`;
+}
+
 /** Redeems the code in the address, and returns to the page where the login began. */
 export async function finishLogin(providers: Provider[]): Promise<Tokens> {
   const callback = location.href;
@@ -67,7 +76,10 @@ export async function finishLogin(providers: Provider[]): Promise<Tokens> {
   );
   if (!provider) throw new Error("This sign-in did not begin in this tab. Try again.");
   const client = clientOf(provider);
-  const { id_token, refresh_token = "", scope, profile, session_state } = await client.processSigninResponse(callback);
+  const response = await client.processSigninResponse(callback).catch((error: unknown) => {
+    throw error instanceof ErrorResponse ? new Error(refusalOf(provider, error), { cause: error }) : error;
+  });
+  const { id_token, refresh_token = "", scope, profile, session_state } = response;
   if (!id_token) throw new Error(`${provider.name} returned no ID token.`);
   return tokensOf(client, id_token, { refresh_token, scope, profile, session_state });
 }

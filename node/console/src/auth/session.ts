@@ -1,7 +1,7 @@
 // How this console logs in, and the credential of this tab.
 import { useSyncExternalStore } from "react";
 
-import { load, save } from "../storage";
+import { clearSession, load, save } from "../storage";
 import { BASE } from "../urls";
 import type { Provider, Tokens } from "./oidc";
 import { hasMissedSignOut, joinTabs, noteSignIn, type Tabs } from "./tabs";
@@ -120,7 +120,7 @@ function leave(): void {
   tokens = undefined;
   // Until the page has gone, another tab may ask for the credential.
   session = { config: session.config };
-  sessionStorage.clear();
+  clearSession();
   location.assign(`${BASE}/`);
 }
 
@@ -190,7 +190,7 @@ async function findCredential(config: Config, linkSecret: string | null): Promis
 
 export async function start(): Promise<void> {
   const linkSecret = takeLinkSecret();
-  if (hasMissedSignOut()) sessionStorage.clear();
+  if (hasMissedSignOut()) clearSession();
   // A page that the browser kept for its Back button does not start again.
   addEventListener("pageshow", () => hasMissedSignOut() && leave());
   tabs = joinTabs(() => (tokens ? credentialOf(tokens) : session.credential), leave);

@@ -1,5 +1,5 @@
-// What the tabs of one origin tell each other, so that they share a login without keeping it on disk.
-import { load, save } from "../storage";
+// What the tabs of one console tell each other, so that they share a login without keeping it on disk.
+import { load, save, scoped } from "../storage";
 
 type Message<Login> = { kind: "ask"; id: number } | { kind: "offer"; id: number; login: Login } | { kind: "signOut" };
 
@@ -10,7 +10,7 @@ export interface Tabs<Login> {
 }
 
 export function joinTabs<Login>(current: () => Login | undefined, onSignOut: () => void): Tabs<Login> {
-  const channel = new BroadcastChannel("confman.login");
+  const channel = new BroadcastChannel(scoped("login"));
   const post = (message: Message<Login>): void => channel.postMessage(message);
   const id = Math.random();
   let accept: ((login: Login) => void) | undefined;

@@ -6,6 +6,7 @@ import {
   GitPullRequestClosedIcon,
   GitPullRequestIcon,
   type Icon,
+  PencilIcon,
   SkipIcon,
   UndoIcon,
   ZapIcon,
@@ -14,6 +15,7 @@ import type { ReactNode } from "react";
 
 import type { PublishRequest } from "../api/types";
 import { isOnStandby } from "../terms";
+import { count } from "../text";
 import { type Approvals, isUnreviewed } from "../unreviewed";
 
 interface Look {
@@ -31,9 +33,10 @@ export const STATES: Record<string, Look> = {
   Superseded: { label: "Superseded", tone: "neutral", icon: SkipIcon },
 };
 
-/** Not states of the API, where such requests stay Published or open. */
+/** Not states of the API, where such requests stay Published, Withdrawn or open. */
 const DERIVED: Record<string, Look> = {
   Undone: { label: "Undone", tone: "warning", icon: UndoIcon },
+  Amended: { label: "Amended", tone: "neutral", icon: PencilIcon },
   Outdated: { label: "Outdated", tone: "warning", icon: AlertIcon },
   Standby: { label: "On standby", tone: "info", icon: ZapIcon },
   Waiting: { label: "Waiting", tone: "info", icon: ClockIcon },
@@ -44,6 +47,7 @@ interface Status extends Approvals {
   state: string;
   undone?: unknown;
   outdated?: unknown;
+  revisedBy?: string | null;
   temporary?: PublishRequest["temporary"];
   waiting?: { reason: string } | null;
 }
@@ -51,6 +55,7 @@ interface Status extends Approvals {
 export function displayState(request: Status): string {
   const { state, undone, outdated, waiting, temporary } = request;
   if (undone) return "Undone";
+  if (state === "Withdrawn" && request.revisedBy) return "Amended";
   if (outdated) return "Outdated";
   if (isOnStandby({ state, temporary })) return "Standby";
   if (state !== "Approved") return state;
@@ -64,6 +69,12 @@ export function lookOf(state: string): Look {
 
 export function isOpen(state: string): boolean {
   return state === "PendingReview" || state === "Approved";
+}
+
+/** "1 of 2 approvals". Just "1 approval" where a fraction would exceed one, or pass for complete although it `isShort`. */
+export function approvalCount(counted: number, needed: number, isShort: boolean): string {
+  const isFraction = counted < needed || (counted === needed && needed > 0 && !isShort);
+  return isFraction ? `${counted} of ${needed} approvals` : count(counted, "approval");
 }
 
 export function StateBadge({ state }: { state: string }): ReactNode {

@@ -3,20 +3,23 @@ import type { UseQueryResult } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useLocation } from "wouter";
 
-import { isRefusal } from "../api/client";
+import type { Preview } from "../api/actions";
+import { hasStatus, isRefusal } from "../api/client";
 import { withDrafts } from "../api/drafts";
 import { useSingleMutation } from "../api/mutation";
-import { queryClient, useNamespace } from "../api/queries";
+import { queryClient, refreshAfterDecision, useNamespace } from "../api/queries";
 import type { Namespace, PublishRequest, Schemas, Submission } from "../api/types";
 import { submit } from "../api/writes";
 import { useLogin, useRefusal } from "../auth/login";
 import { kubectlSubmit, shellCommand } from "../commands";
+import { ChangedNotice } from "../pages/actions/Readers";
 import { termsOf, type TermsInput } from "../terms";
 import { count } from "../text";
 import { PUBLISH_NOW, unreviewedOutcome } from "../unreviewed";
 import { urls } from "../urls";
 import { CodeBlock } from "./CodeBlock";
-import { Consequences, Impact } from "./consequences";
+import { Consequences, Impact, rolloutNote } from "./consequences";
+import { useOverlays } from "./overlays";
 import { Prose } from "./Prose";
 import { ErrorAlert, Notice } from "./states";
 import { TermsFields } from "./TermsFields";
@@ -26,6 +29,8 @@ interface Props {
   /** Undefined while there is nothing to submit. */
   submission: Submission | undefined;
   dryRun: UseQueryResult<PublishRequest>;
+  /** Ties the submission to what the page says that applications get. */
+  preview?: Preview;
   /** True while `dryRun` is of an earlier submission. */
   isBehind?: boolean;
   reason: string;
@@ -50,7 +55,8 @@ export function secretKeys(request: PublishRequest | undefined): Set<string> {
 
 /** The node's verdict on a submission, its reason, and the button that submits it. */
 export function SubmitForm(props: Props): ReactNode {
-  const { submission, dryRun, reason, note } = props;
+  const { submission, dryRun, preview, reason, note } = props;
+  const { announce } = useOverlays();
   const fullReason = [reason.trim(), note].filter(Boolean).join("\n\n");
   const { config, me } = useLogin();
   const [, navigate] = useLocation();
@@ -62,24 +68,29 @@ export function SubmitForm(props: Props): ReactNode {
   const checked = submission && !isChecking && !dryRun.error ? dryRun.data : undefined;
   // Adding or deleting an override that equals the inherited value has an empty diff, but is a change.
   const isSame = checked?.review?.diff?.entries.length === 0 && !checked.review.effective?.length;
-  // What is live now says nothing about a change for later.
-  const changesNothing = isSame && !checked.standby && !checked.publishAt;
+  // What is live now says nothing about a change for later, nor the diff about a temporary or withheld value.
+  const changesNothing = isSame && !checked.standby && !checked.publishAt && !checked.review?.unsettled?.length;
   const isClosed = config.mode !== "kubectl" && namespace?.effective?.workflow.channels?.http === false;
 
   const send = useSingleMutation({
     mutationFn: async (given: Submission) => {
       const body = (await props.prepare?.(given)) ?? given;
-      return submit(config.mode === "kubectl" ? await withDrafts(body, secretKeys(checked), me.principal) : body);
+      const sent = config.mode === "kubectl" ? await withDrafts(body, secretKeys(checked), me.principal) : body;
+      return submit(sent, preview?.accepted?.digest);
     },
+    onError: () => preview && refreshAfterDecision(),
     onSuccess: (request, sent) => {
       void queryClient.invalidateQueries({ queryKey: ["workflow"] });
       navigate(urls.request(request.id));
+      const done = request.state === "Published" ? "published" : "submitted";
+      if (preview) announce(`The request was ${done} in ${request.namespace}.`);
       props.onSubmitted?.(sent, request);
       if (request.state === "Published")
         void queryClient.invalidateQueries({ queryKey: ["values"], refetchType: "none" });
     },
   });
 
+  const awaitsPreview = preview && !preview.accepted;
   const shown = submission && !dryRun.error ? dryRun.data : undefined;
   // Only a disabled button shows this guess.
   const expected = isPublisher && workflow?.minApprovers === 0 ? PUBLISH_NOW : undefined;
@@ -89,7 +100,7 @@ export function SubmitForm(props: Props): ReactNode {
       className="stack"
       onSubmit={(event) => {
         event.preventDefault();
-        if (submission) send.mutate({ ...submission, reason: fullReason || undefined });
+        if (submission && !awaitsPreview) send.mutate({ ...submission, reason: fullReason || undefined });
       }}
     >
       <Textarea
@@ -108,11 +119,17 @@ export function SubmitForm(props: Props): ReactNode {
       <TermsFields namespace={namespace} value={props.terms} onChange={props.onTermsChange} />
       {submission && <ErrorAlert error={dryRun.error} retry={isRefusal(dryRun.error) ? undefined : dryRun.refetch} />}
       {shown && <Consequences request={shown} />}
-      <ErrorAlert error={send.error} />
+      {preview && !send.isPending && <ChangedNotice preview={preview} error={send.error} />}
+      {!(preview && hasStatus(send.error, 412)) && <ErrorAlert error={send.error} />}
       {isClosed ? (
         <ClosedChannel {...props} reason={fullReason} owner={namespace} checked={checked} />
       ) : (
-        <Button type="submit" className="go" disabled={!checked || changesNothing} loading={send.isPending}>
+        <Button
+          type="submit"
+          className="go"
+          disabled={!checked || changesNothing || awaitsPreview}
+          loading={send.isPending}
+        >
           {unreviewed?.button ?? "Submit for review"}
         </Button>
       )}
@@ -123,21 +140,20 @@ export function SubmitForm(props: Props): ReactNode {
           </>
         )}
         {changesNothing && "These values are live already."}
-        {checked?.review &&
-          !changesNothing &&
-          `${verdictOf(checked)} ${unreviewed?.effect ?? approvalsOf(checked.review)}`}
+        {checked?.review && !changesNothing && verdictOf(checked, checked.review, unreviewed?.effect)}
       </p>
       {shown?.review?.impact && <Impact namespace={props.namespace} impact={shown.review.impact} />}
     </form>
   );
 }
 
-function approvalsOf(review: Schemas["ReviewView"]): string {
-  return `It needs ${review.unmetRules?.length ? "at least " : ""}${count(review.approvalsMissing ?? review.approvalsNeeded, "approval")}.`;
-}
-
-function verdictOf({ warnings }: PublishRequest): string {
-  return warnings?.length ? `You can submit it despite ${count(warnings.length, "warning")}.` : "Valid.";
+function verdictOf(dryRun: PublishRequest, review: Schemas["ReviewView"], unreviewedEffect?: string): string {
+  const [rules, warnings] = [review.unmetRules ?? [], dryRun.warnings ?? []];
+  if (rules.some(({ unmeetable }) => unmeetable)) return "You can submit it, but it cannot get its approvals.";
+  const validity = warnings.length > 0 ? `You can submit it despite ${count(warnings.length, "warning")}.` : "Valid.";
+  const approvals = count(review.approvalsMissing ?? review.approvalsNeeded, "approval");
+  const effect = unreviewedEffect ?? `It needs ${rules.length > 0 ? "at least " : ""}${approvals}.`;
+  return [validity, effect, rolloutNote(dryRun)].filter(Boolean).join(" ");
 }
 
 function ClosedChannel(props: Props & { owner: Namespace; checked: PublishRequest | undefined }): ReactNode {

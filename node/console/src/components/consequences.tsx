@@ -10,7 +10,7 @@ import { Label, NamespaceLink } from "./page";
 import { RequestLink } from "./RequestLink";
 import { ShowMore } from "./ShowMore";
 import { Notice } from "./states";
-import { KeyName, Name, Visible } from "./Visible";
+import { KeyName, Visible } from "./Visible";
 
 /** For an open request or a dry run. */
 export function Consequences({ request }: { request: PublishRequest }): ReactNode {
@@ -20,12 +20,9 @@ export function Consequences({ request }: { request: PublishRequest }): ReactNod
   const waiting = state !== "Approved" && (operation === "Govern" || !isFrozen) ? review?.waiting : undefined;
   return (
     <>
-      {review?.needsAdmin && (
+      {review?.needsAdmin && operation !== "Govern" && (
         <Notice tone="warning" title="This needs an admin's approval">
-          <p>
-            {operation !== "Govern" && "A final key would override a descendant's own value. "}An admin of{" "}
-            <Name text={namespace} /> and an admin of its parent must be among the approvers; one person can be both.
-          </p>
+          <p>A final key would override a descendant's own value.</p>
         </Notice>
       )}
       <UnmetRules request={request} />
@@ -43,13 +40,13 @@ export function Consequences({ request }: { request: PublishRequest }): ReactNod
   );
 }
 
-/** Says where a temporary or withheld change gives readers another value than the old side of the diff. */
+/** Lists the temporary and withheld changes, which the old side of the diff leaves out. */
 function OtherValues({ request: { review } }: { request: PublishRequest }): ReactNode {
   const [shown, setShown] = useState(10);
   const notes = review?.unsettled ?? [];
   if (notes.length === 0) return null;
   return (
-    <Notice tone="warning" title="Applications have other values than the diff starts from">
+    <Notice tone="warning" title="These keys have temporary or unfinished changes">
       <ul>
         {notes.slice(0, shown).map(({ key, requestId, message }, index) => (
           <li key={index}>
@@ -85,16 +82,7 @@ function UnmetRules({ request: { review } }: { request: PublishRequest }): React
       <ul>
         {rules.map((rule, index) => (
           <li key={index}>
-            {rule.unmeetable ? (
-              <strong>
-                <Visible text={rule.message} />
-              </strong>
-            ) : (
-              <ApproverRule rule={rule} />
-            )}
-            {rule.approvers.length > 0 && ` (${rule.approvers.length} so far)`}
-            {rule.unmeetable ? ". Required" : ", required"} by{" "}
-            {rule.namespace ? <NamespaceLink path={rule.namespace} /> : "a namespace that you cannot read"}
+            <UnmetRule rule={rule} />
           </li>
         ))}
         {missing && <li>{count(missing, "more approval")} in Confman, whatever the pull requests got</li>}
@@ -107,6 +95,26 @@ function UnmetRules({ request: { review } }: { request: PublishRequest }): React
       )}
     </Notice>
   );
+}
+
+function UnmetRule({ rule }: { rule: Schemas["UnmetRuleView"] }): ReactNode {
+  const message = <Visible text={rule.message} />;
+  // Without keys it is no approver rule, and only the node's message says what it is.
+  if (rule.keys.length === 0) return message;
+  return (
+    <>
+      {rule.unmeetable ? <strong>{message}</strong> : <ApproverRule rule={rule} />}
+      {rule.approvers.length > 0 && ` (${rule.approvers.length} so far)`}
+      {rule.unmeetable ? ". Required" : ", required"} by{" "}
+      {rule.namespace ? <NamespaceLink path={rule.namespace} /> : "a namespace that you cannot read"}
+    </>
+  );
+}
+
+/** Undefined if no rollout would withhold the published request. That of a standby change begins with its activation. */
+export function rolloutNote({ review, standby }: PublishRequest): string | undefined {
+  if (standby || !review?.rollouts?.length) return undefined;
+  return `Applications then get it in stages, through the rollout of ${review.rollouts.join(" and ")}.`;
 }
 
 export function isSharedFolder({ code }: Warning): boolean {
@@ -134,19 +142,24 @@ function RequestWarnings({ request }: { request: PublishRequest }): ReactNode {
   );
 }
 
-export function Warnings({ warnings = [] }: { warnings: Warning[] | undefined }): ReactNode {
-  const [shown, setShown] = useState(10);
+interface WarningsProps {
+  warnings: Warning[] | undefined;
+  /** Those that the page shows elsewhere. */
+  except?: Warning[];
+}
+
+export function Warnings({ warnings: all = [], except = [] }: WarningsProps): ReactNode {
+  const warnings = all.filter(({ key, message }) => !except.some((it) => it.key === key && it.message === message));
   if (warnings.length === 0) return null;
   return (
     <Notice tone="warning" title={count(warnings.length, "warning")}>
       <ul>
-        {warnings.slice(0, shown).map(({ code, key, message }, index) => (
+        {warnings.map(({ code, key, message }, index) => (
           <li key={index}>
             {key && <KeyName name={key} />} <Visible text={message} /> <Label>{code}</Label>
           </li>
         ))}
       </ul>
-      <ShowMore shown={shown} total={warnings.length} noun="warning" step={100} onChange={setShown} />
     </Notice>
   );
 }

@@ -5,7 +5,7 @@ import { SearchIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import { useNamespaces } from "../api/queries";
+import { useIsUnreadable, useNamespaces } from "../api/queries";
 import { urls } from "../urls";
 import { Visible } from "./Visible";
 
@@ -59,7 +59,9 @@ export function Label({ tone, children }: { tone?: string; children: ReactNode }
   );
 }
 
+/** Plain text for a namespace that is gone, or that this login cannot read. */
 export function NamespaceLink({ path }: { path: string }): ReactNode {
+  if (useIsUnreadable(path)) return <span className="namespace">{path}</span>;
   return (
     <Link className="namespace" href={urls.browse(path)}>
       {path}

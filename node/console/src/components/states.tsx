@@ -101,7 +101,7 @@ export function ErrorAlert({ error, retry }: { error: unknown; retry?: () => unk
       ) : (
         <p className="prose">
           <Visible text={error instanceof Error ? error.message : "The cause is unknown."} />
-          {problem?.limit && ` (${problem.limit})`}
+          {problem?.limit && !problem.detail.includes(problem.limit) && ` (${problem.limit})`}
         </p>
       )}
       {problem?.warnings && (

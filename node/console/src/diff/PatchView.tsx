@@ -1,21 +1,21 @@
 import type { ReactNode } from "react";
 
-import type { DiffEntry, Schemas } from "../api/types";
+import type { Schemas } from "../api/types";
 import { Visible } from "../components/Visible";
-import { contentOf, textOf } from "../values";
+import { sidesOfEntry, textOf } from "../values";
+import { subtleDifference, textsOf } from "./changes";
 import { DiffTable } from "./DiffTable";
-
-function sideOf(value: unknown, binary: DiffEntry["beforeBinary"], isQuoted: boolean): string | undefined {
-  return textOf(binary ? { kind: "binary", ...binary } : contentOf({ value }), isQuoted);
-}
 
 /** A diff as the node reports it, member by member, for when neither whole value is at hand. */
 export function PatchView({ diff }: { diff: Schemas["DiffView"] }): ReactNode {
   if (diff.masked) return <p className="padded muted">This value is secret, so it is not shown.</p>;
   return (
     <>
-      {diff.entries.map(({ path, before, value, beforeBinary, afterBinary }, index) => {
-        const isQuoted = path !== "" || (before !== undefined && value !== undefined && typeof before !== typeof value);
+      {diff.entries.map((entry, index) => {
+        const { path } = entry;
+        const { before, after } = sidesOfEntry(entry);
+        const texts = path ? [textOf(before, true), textOf(after, true)] : textsOf({ key: "", before, after });
+        const subtle = subtleDifference(texts);
         return (
           <div key={index}>
             {path && (
@@ -23,11 +23,8 @@ export function PatchView({ diff }: { diff: Schemas["DiffView"] }): ReactNode {
                 <Visible text={path} />
               </p>
             )}
-            <DiffTable
-              before={sideOf(before, beforeBinary, isQuoted)}
-              after={sideOf(value, afterBinary, isQuoted)}
-              isSplit={false}
-            />
+            {subtle && <p className="diff-note">{subtle}.</p>}
+            <DiffTable before={texts[0]} after={texts[1]} isSplit={false} />
           </div>
         );
       })}

@@ -103,6 +103,8 @@ const ValueCells = memo(function ValueCells({ change }: { change: Change }): Rea
           <span>
             <LockIcon size={12} /> <em>Secret</em>
           </span>
+        ) : line && side === "after" && !row.changed && !effective ? (
+          <em>Same value</em>
         ) : (
           <Highlighted kind={kind} pieces={pieces[side]} />
         )}

@@ -10,7 +10,7 @@ import type {
 } from "../api/types";
 import { shownKey } from "../keys";
 import { pointerTokens } from "../paths";
-import { ABSENT, type Content, contentOf, ERASED, isObject, MASKED, textOf, typeName } from "../values";
+import { ABSENT, type Content, contentOf, ERASED, isObject, sidesOfEntry, textOf, typeName } from "../values";
 
 export interface Change {
   key: string;
@@ -85,7 +85,7 @@ function sidesOf(
   effective: EffectiveChange | undefined,
 ): Sides {
   const whole = entries.find((entry) => entry.path === "");
-  if (whole) return replacedSides(whole, change.type);
+  if (whole) return sidesOfEntry(whole);
   const diff = request.review?.diff;
   const known = includedContent(effective?.before);
   const base = {
@@ -102,19 +102,6 @@ function sidesOf(
   if (diff.truncated) return known || base.version === 0 ? { before: known ?? ABSENT, after } : { base, after };
   if (after.kind !== "value") return { before: after, after };
   return { before: { ...after, value: undoPatch(after.value, entries) }, after };
-}
-
-function replacedSides(whole: DiffEntry, type: RequestedChange["type"]): Sides {
-  const side = (value: unknown, binary: DiffEntry["beforeBinary"], type?: string | null): Content => {
-    if (binary) return { kind: "binary", ...binary };
-    return value === undefined ? MASKED : contentOf({ value, type });
-  };
-  // A diff does not say whether an earlier string was a secret reference. Most keys keep their type.
-  const typeBefore = typeof whole.before === "string" && type === "secret-ref" ? type : undefined;
-  return {
-    before: whole.op === "add" ? ABSENT : side(whole.before, whole.beforeBinary, typeBefore),
-    after: whole.op === "remove" ? ABSENT : side(whole.value, whole.afterBinary, type),
-  };
 }
 
 /** Within the settings, a schema would be one long line of escaped JSON. */
@@ -150,7 +137,7 @@ function governanceChanges(change: GovernanceChange, diff: Schemas["DiffView"] |
   const isKnown = diff && !diff.truncated;
   // The diff starts from the settings in force, which may have changed since these were requested.
   if (settings && isKnown && !diff.entries.every((each) => leadsTo(value, each))) {
-    return diff.entries.map((each) => ({ key: pointerTokens(each.path).join("."), ...replacedSides(each, undefined) }));
+    return diff.entries.map((each) => ({ key: pointerTokens(each.path).join("."), ...sidesOfEntry(each) }));
   }
   const [before, after] = [isKnown ? undoPatch(value, diff.entries) : undefined, structuredClone(value)];
   const [schemaBefore, schemaAfter] = [takeInlineSchema(before), takeInlineSchema(after)];
@@ -216,5 +203,23 @@ export function textsOf(change: Change): (string | undefined)[] {
   const quotesLines =
     typeChange(change) !== undefined ||
     strings.some((text) => isBlank(text) || (isLine(text) && text !== text?.trim()));
-  return sides.map((side, at) => side && textOf(side, isBlank(strings[at]) || (quotesLines && isLine(strings[at]))));
+  const texts = sides.map(
+    (side, at) => side && textOf(side, isBlank(strings[at]) || (quotesLines && isLine(strings[at]))),
+  );
+  if (texts[0] !== texts[1] || !typeChange(change)) return texts;
+  // A secret reference reads like text, and so can an object.
+  return sides.map((side, at) => side && `${texts[at] ?? ""} (${typeName(side) ?? ""})`);
+}
+
+/** Names a difference between two texts that is hard to see. */
+export function subtleDifference([before, after]: (string | undefined)[]): string | undefined {
+  if (after === undefined || before === after) return undefined;
+  if (before === undefined) return /^.+\r?\n$/.test(after) ? "Ends with a newline" : undefined;
+  if (before.endsWith("\n") !== after.endsWith("\n")) {
+    return after.endsWith("\n") ? "Final newline added" : "Final newline removed";
+  }
+  const areEqualAs = (form: (text: string) => string): boolean => form(before) === form(after);
+  if (areEqualAs((text) => text.replaceAll("\r\n", "\n"))) return "Only line endings differ";
+  if (areEqualAs((text) => text.replace(/\s/g, ""))) return "Only whitespace differs";
+  return areEqualAs((text) => text.normalize()) ? "Only Unicode normalization differs" : undefined;
 }

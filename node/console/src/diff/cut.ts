@@ -1,8 +1,21 @@
 // Tells the review form that parts of the diff are not on the page, and lets it show them.
-import { createContext, use, useEffect, useState } from "react";
+import { createContext, use, useEffect, useMemo, useReducer, useState } from "react";
 
 /** `add` changes the number of such parts. */
-export const CutContext = createContext<{ add?: (by: number) => void; showsAll?: boolean }>({});
+interface Cuts {
+  add?: (by: number) => void;
+  showsAll?: boolean;
+}
+
+export const CutContext = createContext<Cuts>({});
+
+/** For a page that provides `CutContext`. `showAll` is undefined once it has been called. */
+export function useCuts(): { context: Cuts; isCut: boolean; showAll?: () => void } {
+  const [cuts, add] = useReducer((sum: number, by: number) => sum + by, 0);
+  const [showsAll, setShowsAll] = useState(false);
+  const context = useMemo(() => ({ add, showsAll }), [showsAll]);
+  return { context, isCut: cuts > 0, showAll: showsAll ? undefined : () => setShowsAll(true) };
+}
 
 export function useReportCut(isCut: boolean): void {
   const { add } = use(CutContext);

@@ -4,7 +4,7 @@ import type { ReactNode } from "react";
 import { Label } from "../components/page";
 import { INVISIBLE } from "../text";
 import { typeName } from "../values";
-import { type Change, isOverride, typeChange } from "./changes";
+import { type Change, isOverride, subtleDifference, typeChange } from "./changes";
 
 /** What a page adds to each key. */
 export interface Slots {
@@ -19,6 +19,7 @@ export function ChangeLabels({ change, texts }: { change: Change; texts: (string
   const { before, after, note, status, effective } = change;
   const isDeleted = after.kind === "absent" || (effective !== undefined && !isOverride(change));
   const types = typeChange(change);
+  const subtle = subtleDifference(texts);
   return (
     <>
       {before?.kind === "absent" && after.kind !== "absent" && <Label tone="success">{status ?? "Added"}</Label>}
@@ -29,6 +30,7 @@ export function ChangeLabels({ change, texts }: { change: Change; texts: (string
       ) : (
         <span className="muted small">{typeName(after) ?? (before && typeName(before))}</span>
       )}
+      {subtle && <Label tone="warning">{subtle}</Label>}
       {note && <Label>{note}</Label>}
       {after.kind === "value" && after.value === "" && <Label>Empty</Label>}
       {texts.some((text) => (text ?? "").search(INVISIBLE) >= 0) && <Label tone="warning">Invisible characters</Label>}

@@ -22,6 +22,8 @@ const NAMES = new Map(
     webhooks: "Webhook",
     owner: "Owner",
     inherit: "Inherit values, roles and schemas",
+    inheritRoles: "Inherit roles",
+    temporaryRoles: "Temporary roles",
     "roles.viewer": "Viewers",
     "roles.secretReader": "Secret readers",
     "roles.editor": "Editors",
@@ -56,7 +58,7 @@ const NAMES = new Map(
 );
 /** Lists whose order means nothing. */
 const SETS =
-  /^(roles\.\w+|workflow\.approvers|tags|pins|rootAdmins|webhooks\..+\.events|schema\.inline.*\.(enum|required))$/;
+  /^(roles\.\w+|temporaryRoles|workflow\.approvers|tags|pins|rootAdmins|webhooks\..+\.events|schema\.inline.*\.(enum|required))$/;
 /** The label that holds settings as JSON. */
 const JSON_LABEL = "labels.confman.io/safeguards";
 /** The settings for which an empty object means something other than a missing one. */
@@ -74,10 +76,19 @@ function textOf(value: unknown, path: string[]): string | undefined {
   if (value === undefined) return undefined;
   if (path.length > 2 && path[0] === "schema" && path[1] === "inline") return formatJson(value);
   if (typeof value === "boolean" && path[0] !== "schema") return value ? "Yes" : "No";
+  if (path.join(".") === "temporaryRoles") {
+    const { subject, role, until, ...others } = value as Schemas["TemporaryRole"];
+    if (Object.keys(others).length === 0) return `${subject} as ${role} until ${until}`;
+  }
   if (path.join(".") === "workflow.approvers") {
     const { keys, subjects, count: needed = 1, machines, ...others } = value as Schemas["ApproverRule"];
     const rule = `${count(needed, machines ? "machine approval" : "approval")} from ${subjects.join(" or ")} for ${shownKeys(keys)}`;
     return Object.keys(others).length > 0 ? `${rule} ${JSON.stringify(others)}` : rule;
+  }
+  if (path.join(".") === "temporaryRoles") {
+    const { subject, role, until, ...others } = value as Schemas["TemporaryRole"];
+    const grant = `${subject} as ${role} until ${until}`;
+    return Object.keys(others).length > 0 ? `${grant} ${JSON.stringify(others)}` : grant;
   }
   return typeof value === "string" && value !== "" ? value : formatJson(value);
 }
@@ -86,6 +97,8 @@ function textOf(value: unknown, path: string[]): string | undefined {
 function normalized(value: unknown, id: string): unknown {
   // Only in a schema does null differ from a missing member.
   if (value === null && !id.startsWith("schema.inline.")) return undefined;
+  // The nodes leave this default out.
+  if (id === "inheritRoles") return value ?? true;
   if (id === "webhooks" && Array.isArray(value)) {
     return Object.fromEntries((value as { name: string }[]).map(({ name, ...target }) => [name, target]));
   }

@@ -4,7 +4,7 @@ import { useLocation } from "wouter";
 
 /** The main navigation. `g` and then `key` goes to a section. */
 export const SECTIONS = [
-  { label: "Now", href: "/", key: "n", paths: /^\/(requests\/.*)?$/ },
+  { label: "Now", href: "/", key: "n", paths: /^\/(requests\/.*|review)?$/ },
   { label: "Browse", href: "/browse", key: "b", paths: /^\/(browse|edit|history|settings|new-namespace)/ },
   { label: "Activity", href: "/activity", key: "t", paths: /^\/activity/ },
   { label: "Search", href: "/search", key: "s", paths: /^\/search/ },

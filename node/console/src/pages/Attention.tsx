@@ -10,11 +10,12 @@ const MAX_QUOTE = 200;
 const KINDS: Record<string, { what: string; next: string } | undefined> = {
   question: { what: "commented", next: "Reply to clear this." },
   rejected: { what: "rejected it", next: "Resubmit it, or reply to clear this." },
+  amended: { what: "amended it", next: "Comment on its latest revision to clear this." },
   outdated: { what: "Another change came first", next: "Update or withdraw it." },
   superseded: { what: "Closed without publishing", next: "Resubmit it, or comment to clear this." },
   rolloutFailed: { what: "Its rollout stopped", next: "Retry, undo or fix it, or comment to clear this." },
   standby: { what: "It may not work in an incident", next: "Withdraw it if you no longer need it." },
-  undone: { what: "Undone automatically", next: "Submit a fix, or comment to clear this." },
+  undone: { what: "undid it", next: "Submit a fix, or comment to clear this." },
 };
 
 export function Attention({ attention: { kind, by, at, text } }: { attention: Schemas["AttentionView"] }): ReactNode {
@@ -28,7 +29,7 @@ export function Attention({ attention: { kind, by, at, text } }: { attention: Sc
             <Principal name={by} />{" "}
           </>
         )}
-        {KINDS[kind]?.what ?? kind}
+        {kind === "undone" && !by ? "Undone automatically" : (KINDS[kind]?.what ?? kind)}
       </strong>
       {at && (
         <>
@@ -38,7 +39,14 @@ export function Attention({ attention: { kind, by, at, text } }: { attention: Sc
       )}
       {quote ? (
         <>
-          : <q>{kind === "undone" || kind === "rolloutFailed" ? <Message text={quote} /> : <Visible text={quote} />}</q>
+          :{" "}
+          <q>
+            {(kind === "undone" && !by) || kind === "rolloutFailed" ? (
+              <Message text={quote} />
+            ) : (
+              <Visible text={quote} />
+            )}
+          </q>
         </>
       ) : (
         "."

@@ -1,4 +1,4 @@
-import { Button, TextInput } from "@mantine/core";
+import { Button, Checkbox, TextInput } from "@mantine/core";
 import { DownloadIcon, LogIcon, ShieldCheckIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
@@ -57,6 +57,31 @@ const ACTIONS: Record<string, string | undefined> = {
   "api-key.revoked": undefined,
 };
 
+/** Why no second person approved an event. A newer node's reason is shown as it is. */
+const EXCEPTIONS: Record<string, string> = {
+  "direct-write": "Written without a request",
+  "unreviewed-request": "The request needed no approval",
+  "unreviewed-deploy": "Deployed without review",
+  "instant-rollback": "Rolled back by one person",
+  undo: "Undone by one person",
+  "automatic-rollback": "Taken back after a failed rollout",
+  "standby-activation": "Standby change activated by one person",
+  "unreviewed-expiry": "An unreviewed temporary change ended",
+  "rollout-decision": "Rollout decided by one person",
+  "unreviewed-settings": "Settings changed without a request",
+  restore: "Restored from a backup or volume",
+  "configmap-paused": "ConfigMap paused",
+  "configmap-unpaused": "ConfigMap unpaused",
+  "hand-edit": "ConfigMap edited by hand",
+};
+
+/** Kinds that are always exceptions, and get those words in every list. */
+const EXCEPTION_OF_KIND: Record<string, string> = {
+  "configmap.paused": "configmap-paused",
+  "configmap.unpaused": "configmap-unpaused",
+  "configmap.edited": "hand-edit",
+};
+
 /** The address has UTC, so that a link means the same to everyone; the field has local time. */
 function applyFilters(form: HTMLFormElement): void {
   const data = new FormData(form);
@@ -99,21 +124,27 @@ const CSV_COLUMNS: Record<string, (event: Schemas["AuditEvent"]) => string | num
   Text: ({ detail }) => detail?.text,
 };
 
+/** The nodes give the reason only in a list of exceptions. Elsewhere an empty cell would deny that there is one. */
+const EXCEPTION_COLUMNS: typeof CSV_COLUMNS = { ...CSV_COLUMNS, Exception: ({ detail }) => detail?.exception };
+
 export function AuditPage(): ReactNode {
   const { me } = useLogin();
   const parameters = useQueryParameters();
   const namespace = parameters.get("namespace") ?? me.roles[0]?.namespace ?? "/";
-  const filter = Object.fromEntries(FILTERS.map(({ name }) => [name, parameters.get(name) ?? undefined]));
+  const names = [...FILTERS.map(({ name }) => name), "exceptions"];
+  const filter = Object.fromEntries(names.map((name) => [name, parameters.get(name) ?? undefined]));
+  const onlyExceptions = filter.exceptions === "true";
   const path = { path: namespaceTarget(namespace) };
   const read = (limit: string, cursor?: string): Promise<Schemas["AuditPage"]> =>
     readAudit(namespace, { ...filter, key: keyParameter(parameters), values: "true", limit, cursor });
   const events = usePages(["workflow", "audit", namespace, filter], (cursor) => read("50", cursor));
-  const fileName = exportName("audit", namespace, filter);
+  const fileName = exportName(onlyExceptions ? "audit-exceptions" : "audit", namespace, filter);
   const exportingCsv = useSingleMutation({
     mutationFn: async () => {
       const all = await allPages((cursor) => read(MAX_PAGE, cursor));
-      const rows = all.map((event) => Object.values(CSV_COLUMNS).map((cell) => String(cell(event) ?? "")));
-      download(`${fileName}.csv`, toCsv([Object.keys(CSV_COLUMNS), ...rows]));
+      const columns = onlyExceptions ? EXCEPTION_COLUMNS : CSV_COLUMNS;
+      const rows = all.map((event) => Object.values(columns).map((cell) => String(cell(event) ?? "")));
+      download(`${fileName}.csv`, toCsv([Object.keys(columns), ...rows]));
     },
   });
   const verification = useSingleMutation({ mutationFn: verifyChain });
@@ -202,6 +233,12 @@ export function AuditPage(): ReactNode {
             Clear
           </Button>
         </div>
+        <Checkbox
+          className="whole"
+          label="Only exceptions: changes that no second person approved"
+          checked={onlyExceptions}
+          onChange={(event) => setQuery({ exceptions: event.target.checked ? "true" : null })}
+        />
       </form>
       {!events.data ? (
         <Pending query={events} />
@@ -263,6 +300,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
   const { action, actor, resource, change, workflow, detail } = event;
   const comment = commentOf(event);
   const pull = workflow?.pullRequest;
+  const exception = detail?.exception ?? EXCEPTION_OF_KIND[detail?.kind ?? ""];
   return (
     <tr>
       <td className="nowrap muted" title={event.id}>
@@ -291,6 +329,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
       </td>
       <td className="wide">
         <div className="row">
+          {exception && <Label tone="warning">{EXCEPTIONS[exception] ?? exception}</Label>}
           {workflow && <RequestLink id={workflow.requestId} />}
           {change?.newVersion != null && <span className="muted">version {change.newVersion}</span>}
           {detail?.kind === "erasure.started" && <span>started the erasure</span>}

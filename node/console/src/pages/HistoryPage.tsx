@@ -1,30 +1,31 @@
 import { Button, NativeSelect } from "@mantine/core";
 import { HistoryIcon, PencilIcon } from "@primer/octicons-react";
-import { type ReactNode, useEffect, useMemo, useState } from "react";
-import { Link, Redirect, useLocation } from "wouter";
+import { type ReactNode, useEffect, useMemo } from "react";
+import { Link, Redirect } from "wouter";
 
 import { api, dataOf, fresh, hasStatus } from "../api/client";
-import { useSingleMutation } from "../api/mutation";
-import { queryClient, useNamespace, usePages } from "../api/queries";
+import { usePages } from "../api/queries";
+import { useRollout } from "../api/rollouts";
 import type { Schemas } from "../api/types";
-import { rollBack } from "../api/writes";
-import { useLogin, useRefusal } from "../auth/login";
+import { useRefusal } from "../auth/login";
+import { DeliveryLabel } from "../components/DeliveryLabel";
 import { Expiry } from "../components/Expiry";
 import { FailureLabel } from "../components/FailureLabel";
 import { GuardedButton, RefusalNote } from "../components/GuardedButton";
+import { useOverlays } from "../components/overlays";
 import { Label, NamespaceLink, PageHeader } from "../components/page";
 import { Principal } from "../components/Principal";
 import { Prose } from "../components/Prose";
-import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
+import { Empty, LoadMore, Notice, Pending } from "../components/states";
 import { Time } from "../components/Time";
 import { ValueSummary } from "../components/ValueSummary";
 import { Visible } from "../components/Visible";
 import { ChangeList } from "../diff/ChangeList";
-import { ProposeDialog } from "../diff/ProposeDialog";
 import { keyParameter, shownKey } from "../keys";
 import { keyTarget } from "../paths";
 import { setQuery, urls, useQueryParameters } from "../urls";
 import { contentOf } from "../values";
+import { RollbackDialog } from "./actions/Rollback";
 import { EraseButton } from "./erasure/EraseButton";
 
 type Version = Schemas["VersionView"];
@@ -42,7 +43,8 @@ export function HistoryPage({ namespace }: { namespace: string }): ReactNode {
 function KeyHistory({ namespace, name: key }: { namespace: string; name: string }): ReactNode {
   const parameters = useQueryParameters();
   const refusal = useRefusal(namespace, "editor");
-  const [rollback, setRollback] = useState<{ to: number; live: number }>();
+  const { showDialog } = useOverlays();
+  const rollout = useRollout(namespace).data;
   const versions = usePages(["values", namespace, "history", key], async (cursor) => {
     const params = {
       path: { path: keyTarget(namespace, key) },
@@ -118,11 +120,15 @@ function KeyHistory({ namespace, name: key }: { namespace: string; name: string 
           <VersionRow
             key={version.version}
             version={version}
+            inRollout={rollout?.changes.find(({ index }) => index === version.position.index)}
             refusal={refusal}
             onRollBack={
               version === newest || version.deleted || version.erased
                 ? undefined
-                : () => setRollback({ to: version.version, live: newest.deleted ? 0 : newest.version })
+                : () =>
+                    showDialog((close) => (
+                      <RollbackDialog namespace={namespace} name={key} to={version.version} onClose={close} />
+                    ))
             }
           >
             {!version.live && !version.deleted && (
@@ -135,7 +141,6 @@ function KeyHistory({ namespace, name: key }: { namespace: string; name: string 
         ))}
       </ul>
       <LoadMore pages={versions} />
-      {rollback && <Rollback namespace={namespace} name={key} {...rollback} onClose={() => setRollback(undefined)} />}
     </div>
   );
 }
@@ -155,13 +160,14 @@ function Difference(props: { name: string; versions: Version[]; from: number; to
 
 interface RowProps {
   version: Version;
+  inRollout: Schemas["RolloutChangeView"] | undefined;
   refusal: string | undefined;
   onRollBack?: () => void;
   /** Further buttons. */
   children: ReactNode;
 }
 
-function VersionRow({ version, refusal, onRollBack, children }: RowProps): ReactNode {
+function VersionRow({ version, inRollout, refusal, onRollBack, children }: RowProps): ReactNode {
   const { version: number, requestId, approvers, author, reason, publishedBy } = version;
   const hasOtherPublisher = publishedBy !== author && !approvers.includes(publishedBy);
   return (
@@ -169,7 +175,8 @@ function VersionRow({ version, refusal, onRollBack, children }: RowProps): React
       <div className="grow">
         <div className="row">
           <strong>Version {number}</strong>
-          {version.live && !version.failure && <Label tone="success">Live</Label>}
+          {version.live && !version.failure && <Label tone={inRollout ? undefined : "success"}>Current</Label>}
+          {inRollout && !version.failure && <DeliveryLabel delivery={{ state: inRollout.state }} />}
           <FailureLabel failure={version.failure} />
           {version.deleted && <Label tone="danger">Deleted</Label>}
           {version.erased && <Label tone="warning">Erased</Label>}
@@ -234,56 +241,5 @@ function VersionRow({ version, refusal, onRollBack, children }: RowProps): React
         {children}
       </div>
     </li>
-  );
-}
-
-interface RollbackProps {
-  namespace: string;
-  name: string;
-  to: number;
-  live: number;
-  onClose: () => void;
-}
-
-function Rollback({ namespace, name: key, to, live, onClose }: RollbackProps): ReactNode {
-  const { me } = useLogin();
-  const [, navigate] = useLocation();
-  const workflow = useNamespace(namespace)?.effective?.workflow;
-  const instant = useSingleMutation({
-    mutationFn: (comment: string) => rollBack(namespace, key, { toVersion: to, comment: comment || undefined }),
-    onSuccess: async (request) => {
-      await queryClient.invalidateQueries({ queryKey: ["values"] });
-      navigate(request ? urls.request(request) : urls.history(namespace, key));
-      onClose();
-    },
-  });
-  const title = `Roll back ${shownKey(key)} to version ${to}`;
-  const isPublisher = !useRefusal(namespace, "publisher");
-  const offersInstant = isPublisher && workflow?.rollback === "instant" && me.credential !== "kubernetesLogin";
-  return (
-    <ProposeDialog
-      title={title}
-      submission={{
-        namespace,
-        changes: [{ key, operation: "Rollback", toVersion: to, expectedVersion: live }],
-        reason: title,
-      }}
-      onClose={onClose}
-      footer={(reason) =>
-        offersInstant && (
-          <>
-            <ErrorAlert error={instant.error} />
-            <Button
-              variant="default"
-              className="danger"
-              loading={instant.isPending}
-              onClick={() => instant.mutate(reason)}
-            >
-              Roll back now, without review
-            </Button>
-          </>
-        )
-      }
-    />
   );
 }

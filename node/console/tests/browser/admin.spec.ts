@@ -14,9 +14,13 @@ async function save(page: Page): Promise<void> {
   await expect(page.getByText("Saved", { exact: true })).toBeVisible();
 }
 
-/** Returns the ID of the governance request. */
-async function saveLoosening(page: Page): Promise<string> {
+/** Returns the ID of the governance request. `consequence` is what the console must ask about first. */
+async function saveLoosening(page: Page, consequence?: string): Promise<string> {
   await button(page, "Save").click();
+  if (consequence) {
+    await expect(page.getByRole("dialog")).toContainText(consequence);
+    await button(page, "Save anyway").click();
+  }
   await expectState(page, "Pending review");
   return page.url().split("/").at(-1) ?? "";
 }
@@ -125,8 +129,10 @@ test("a team's admin creates a namespace and sets its schema, workflow, freeze a
 
   await node.createNamespace("/fleet/typo");
   await visit(page, "/settings/fleet/typo");
-  page.once("dialog", (dialog) => void dialog.accept());
   await button(page, "Delete namespace").click();
+  await button(page, "Delete").click();
+  await expect(page.getByText("/fleet/typo is deleted")).toBeVisible();
+  await expect(page).toHaveURL(/\/browse\/fleet$/);
   await expect(tree.getByRole("listitem")).toHaveCount(2);
 });
 
@@ -146,7 +152,10 @@ test("approval settings stay inherited until they are set", async ({ node, open 
 
   await follow(page, "Workflow");
   await page.getByLabel("Approvals for each request").fill("3");
-  await save(page);
+  await button(page, "Save").click();
+  await expect(page.getByRole("dialog")).toContainText("the number of people with the role publisher is 2");
+  await button(page, "Save anyway").click();
+  await expect(page.getByText("Saved", { exact: true })).toBeVisible();
   expect(await workflow()).toEqual({ maxKeysPerRequest: 5, requireApproval: true, minApprovers: 3 });
   await visit(page, "/browse/strict/eu?tab=policy");
   await expect(page.getByText("/strict/eu needs 3 approvals")).toBeVisible();
@@ -173,7 +182,7 @@ test("several changes of settings wait at once, and a save says which it withdre
   await node.call("bob", "PUT", "/namespaces/busy:freeze", { freeze: null });
   const page = await open("ada", "/settings/busy?tab=roles");
   await page.getByLabel("Subject").fill("dev/two");
-  const first = await saveLoosening(page);
+  const first = await saveLoosening(page, "dev/one: no longer viewer, and no other role, at once");
   await page.goBack();
   await expect(page.getByText("2 open governance requests")).toBeVisible();
   await expect(page.getByLabel("Subject")).toHaveCount(0);
@@ -183,7 +192,7 @@ test("several changes of settings wait at once, and a save says which it withdre
   await page.getByLabel("Role", { exact: true }).selectOption("viewer");
   await button(page, "Add role").click();
   await page.keyboard.type("dev/three");
-  await saveLoosening(page);
+  await saveLoosening(page, `withdraws request ${first}`);
   await expect(page.getByText(`withdrew request ${first}`)).toBeVisible();
 });
 
@@ -192,8 +201,8 @@ test("deleting a namespace that inherits values needs approval", async ({ node, 
   await node.createNamespace("/shop/old");
   await node.publish("/shop", { currency: "EUR" });
   const page = await open("ada", "/settings/shop/old");
-  page.once("dialog", (dialog) => void dialog.accept());
   await button(page, "Delete namespace").click();
+  await button(page, "Delete").click();
   await expect(page.getByRole("heading", { level: 1 })).toContainText("Delete this namespace");
   await expect(page.getByText("its readers lose the inherited values")).toBeVisible();
   await expect(region(page, "Changes")).toHaveCount(0);
@@ -261,7 +270,8 @@ test("unsaved settings survive a reload, and never overwrite another admin's cha
   await expect(page.getByLabel("Subject")).toHaveValue("user:dev/two");
   await expect(button(page, "Save")).toBeEnabled();
   await node.call("bob", "PUT", "/namespaces/contested:roles", { roles: { viewer: ["user:dev/one"] } });
-  await expect(page.getByText("changed while you were editing")).toBeVisible();
+  const notice = page.getByRole("status").filter({ hasText: "changed while you were editing" });
+  await expect(notice).toContainText("removed user:dev/two");
   await expect(button(page, "Save")).toBeDisabled();
   await button(page, "Discard edits").click();
   await expect(page.getByLabel("Subject")).toHaveValue("user:dev/one");

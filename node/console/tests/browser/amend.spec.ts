@@ -45,7 +45,7 @@ test("two people question, amend, merge and approve without losing a comment or 
   await button(dan, "Amend").click();
   await replaceText(dan.getByLabel("Value of app.yaml"), file({ 2: 90 }));
   await submit(dan);
-  await expectState(cleo, "Withdrawn");
+  await expectState(cleo, "Amended");
 
   await node.publish("/shop", { "app.yaml": file({ 17: 5 }) }, "A colleague's fix");
   await expectState(dan, "Outdated");

@@ -30,11 +30,11 @@ test("a request stays pending, and says why, until its approver rules are met", 
   await expect(region(page, "Your review")).toContainText("Your approval is not enough");
   await button(page, "Approve").click();
   await expect(rules).toHaveText([/group:dev\/dba/]);
-  await expect(region(page, "Reviewers")).toContainText("1 of 1 approvals, rules unmet");
+  await expect(region(page, "Reviewers")).toContainText("1 approval, needs 1 more");
   await expect(button(page, "Approve")).toBeDisabled();
   await expectState(page, "Pending review");
   await visit(page, "/?view=all&namespace=/rules");
-  await expect(page.getByText("1 of 1 approvals, 1 rule unmet")).toBeVisible();
+  await expect(page.getByText("1 approval, 1 rule unmet")).toBeVisible();
 
   const own = await node.submit("/rules/eu", { "tls.version": "1.3" });
   await visit(page, `/requests/${own.id}`);
@@ -89,6 +89,7 @@ test("a dismissed approval stops counting, and can be given again", async ({ nod
   await button(page, "Dismiss the approval of user:dev/bob").click();
   await button(page, "Dismiss approval").click();
   await expectState(page, "Pending review");
+  await expect(page.getByText("You have dismissed the approval of")).toBeVisible();
   await expect(region(page, "Reviewers").getByRole("listitem")).toHaveText([/dev\/bob approval dismissed/]);
   await expect(region(page, "Timeline")).toContainText(/approved this.*dismissed/);
   await button(page, "Approve").click();

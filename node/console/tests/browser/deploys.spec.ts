@@ -83,7 +83,7 @@ test("Promote is not green while a pod with the change is not ready", async ({ n
   await startCanary(node);
   let health = "Unready";
   const page = await open("ada", "/cluster");
-  await page.route(/\/api\/v1\/rollouts\//, async (route) => {
+  await page.route("**/api/v1/rollouts/shop", async (route) => {
     const rollout = await node.call<Rollout>("ada", "GET", "/rollouts/shop");
     const pods = [
       { name: "web-new", uid: "1", addresses: [], hasChanges: true, health },

@@ -99,3 +99,22 @@ test("two admins erase a version and a comment", async ({ node, open }) => {
   expect(bodies.filter((body) => body.includes(MARKER))).toEqual([]);
   expect(await node.values("/leak")).toEqual({ dsn: "rotated", limit: 5 });
 });
+
+test("the dialog stays open when someone else erases the same text", async ({ node, open }) => {
+  await node.createNamespace("/leak");
+  const { id } = await node.publish("/leak", { limit: 5 }, MARKER);
+  const page = await open("ada", `/requests/${id}`);
+  await button(page, /^Erase the reason/).click();
+  await expect(button(page, "Request erasure")).toBeEnabled();
+
+  const erasure = { namespace: "/leak", targets: [{ kind: "reason", requestId: id }] };
+  const { requestId } = await node.call<{ requestId: string }>("ada", "POST", "/erasures", erasure);
+  await node.decide(requestId, "approve");
+  await expect(button(page, /^Erase the reason/)).toBeHidden();
+  // The dialog learns it from a refresh of its plan, or else from the refusal.
+  await expect(async () => {
+    const submit = button(page, "Request erasure");
+    if (await submit.isEnabled()) await submit.click({ timeout: 1000 });
+    await expect(page.getByRole("dialog").getByRole("alert")).toContainText("nothing to erase", { timeout: 1000 });
+  }).toPass({ timeout: 30_000 });
+});

@@ -3,27 +3,12 @@ import { expect } from "@playwright/test";
 import { addKey, button, expectState, replaceText, test } from "../support/fixtures";
 import { inspect } from "../support/inspect";
 import { DevNode } from "../support/node";
-import { CLIENT_ID, startProvider } from "../support/provider";
+import { startProvider, trustProvider } from "../support/provider";
 
 test("an OIDC login renews itself, names a missing claim, and returns to unsent edits", async ({ node, newPage }) => {
   const provider = await startProvider(node.url);
-  const identity = await node.call<{ issuers: object[] }>("ada", "GET", "/admin/identity");
-  const setUsernameClaim = async (usernameClaim: string): Promise<void> => {
-    const { issuer: url, jwks } = provider;
-    const issuer = {
-      realm: "corp",
-      url,
-      audiences: [CLIENT_ID],
-      usernameClaim,
-      keys: { inline: jwks },
-      console: { clientId: CLIENT_ID },
-    };
-    const body = { ...identity, issuers: [...identity.issuers, issuer] };
-    const { requestId } = await node.call<{ requestId: string }>("ada", "PUT", "/admin/identity", body);
-    await node.decide(requestId, "approve");
-  };
   try {
-    await setUsernameClaim("sub");
+    await trustProvider(node, provider, "sub");
     await node.createNamespace("/sso", { roles: { editor: ["user:corp/cleo"] } });
     const page = await newPage();
     await page.goto(`${node.url}/ui/edit/sso`);
@@ -68,13 +53,13 @@ test("an OIDC login renews itself, names a missing claim, and returns to unsent 
     await tab.close();
 
     // Tokens have a minute of clock tolerance, so this ends the login sooner than expiry could.
-    await setUsernameClaim("oid");
+    await trustProvider(node, provider, "oid");
     // Submits, unless the page has already noticed by itself.
     await page.evaluate(() => document.querySelector<HTMLElement>("aside [type=submit]")?.click());
     await expect(page.getByText("Your login has expired")).toBeVisible();
     await expect(page.getByRole("status")).toContainText(/claim.*oid/);
     await inspect(page, "login-refused");
-    await setUsernameClaim("sub");
+    await trustProvider(node, provider, "sub");
     await button(page, "Sign in with corp").click();
     await expect(value).toHaveText("hello");
     expect(page.url()).toBe(`${node.url}/ui/edit/sso`);

@@ -77,7 +77,7 @@ test("outdated, scheduled and undoable requests are marked, and only live ones c
   await node.decide(winner.id, "approve");
   await expectState(page, "Outdated");
   await expect(button(page, "Approve")).toBeDisabled();
-  await expect(region(page, "Your review")).not.toContainText("goes live");
+  await expect(region(page, "Your review")).not.toContainText("publishes the change");
   await expect(diffOf(page, "timeout")).toContainText("timeout is now 8");
   await inspect(page, "outdated");
   await diffOf(page, "timeout").getByRole("link", { name: winner.id }).click();

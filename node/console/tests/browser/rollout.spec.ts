@@ -46,7 +46,7 @@ test("a change is promoted, aborted and retried, and two people skip its soak", 
   await expect(stateOf(bob)).toHaveText("Stage canary");
   await visit(bob, "/");
   await button(bob.getByRole("article", { name: "Waits for you in /staged" }), "Promote").click();
-  await expect(bob.getByRole("dialog")).toContainText(/has asked to skip.*limit/);
+  await expect(bob.getByRole("dialog")).toContainText(/other applications.*limit.*→ 5.*has asked to skip/);
   await button(bob.getByRole("dialog"), "Promote").click();
   await expect(stateOf(ada)).toHaveText("Baking");
   await visit(ada, "/browse/staged");

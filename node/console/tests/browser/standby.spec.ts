@@ -30,10 +30,9 @@ test("a standby change is reviewed, activated and ended by one person, and inval
   await button(bob, "Activate").click();
   await expect(dialog.getByLabel("Duration")).toHaveValue("2h");
   await dialog.getByLabel("Duration").fill("3h");
-  await button(dialog, "Activate").click();
   await expect(dialog.getByRole("alert")).toContainText("give 1s to 2h");
   await dialog.getByLabel("Duration").fill("30m");
-  await dialog.getByLabel("Comment").fill("The database is slow");
+  await dialog.getByLabel("Reason").fill("The database is slow");
   await button(dialog, "Activate").click();
   await expect(dialog).toBeHidden();
   await expect(bob.getByText("Active until")).toBeVisible();
@@ -87,7 +86,7 @@ test("an edit starts from the permanent value, and its review names the temporar
   await replaceText(ada.getByLabel("Value of level"), "warn");
   await button(ada, "Submit for review").click();
   await expectState(ada, "Pending review");
-  await expect(ada.getByText("Applications have other values")).toBeVisible();
+  await expect(ada.getByText("These keys have temporary or unfinished changes")).toBeVisible();
   await expect(ada.getByRole("link", { name: `See ${temporary.id}` })).toBeVisible();
 
   await node.createNamespace("/beside");

@@ -19,7 +19,7 @@ const ED25519_PKCS8_HEADER = Buffer.from("302e020100300506032b657004220420", "he
 
 export function requiredEnv(name: string): string {
   const value = process.env[name];
-  if (!value) throw new Error(`Set ${name}, or run the tests with e2e/scripts/console.`);
+  if (!value) throw new Error(`Set ${name}, or run the tests with e2e/build/console.`);
   return value;
 }
 

@@ -8,7 +8,9 @@ import { text } from "node:stream/consumers";
 
 import Provider from "oidc-provider";
 
-export const CLIENT_ID = "confman-console";
+import type { DevNode } from "./node";
+
+const CLIENT_ID = "confman-console";
 const LOGIN_FORM = '<form method="post"><input name="name" aria-label="Name"><button>Log in</button></form>';
 
 export interface RunningProvider {
@@ -17,6 +19,23 @@ export interface RunningProvider {
   /** Every refresh token issued so far. Each works once. */
   refreshTokens: string[];
   stop: () => void;
+}
+
+/** Makes `provider` the node's issuer for the realm corp, in place of any earlier one. */
+export async function trustProvider(node: DevNode, provider: RunningProvider, usernameClaim?: string): Promise<void> {
+  const identity = await node.call<{ issuers: { realm: string }[] }>("ada", "GET", "/admin/identity");
+  const issuer = {
+    realm: "corp",
+    url: provider.issuer,
+    audiences: [CLIENT_ID],
+    usernameClaim,
+    keys: { inline: provider.jwks },
+    console: { clientId: CLIENT_ID },
+  };
+  const others = identity.issuers.filter(({ realm }) => realm !== issuer.realm);
+  const body = { ...identity, issuers: [...others, issuer] };
+  const { requestId } = await node.call<{ requestId: string }>("ada", "PUT", "/admin/identity", body);
+  await node.decide(requestId, "approve");
 }
 
 export async function startProvider(consoleUrl: string): Promise<RunningProvider> {
@@ -38,7 +57,7 @@ export async function startProvider(consoleUrl: string): Promise<RunningProvider
     // As Keycloak does, without the scope offline_access.
     issueRefreshToken: () => true,
     pkce: { required: () => true },
-    clientBasedCORS: (_, origin) => origin === consoleUrl,
+    clientBasedCORS: (_, origin) => origin === new URL(consoleUrl).origin,
     jwks: { keys: [{ ...privateKey.export({ format: "jwk" }), kid: "test" }] },
     cookies: { keys: ["test"] },
     ttl: {

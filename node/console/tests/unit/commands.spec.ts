@@ -4,7 +4,14 @@ import { expect, test } from "@playwright/test";
 import { parse } from "yaml";
 
 import type { PublishRequest } from "../../src/api/types";
-import { configSetYaml, kubectlRevert, kubectlReview, kubectlSubmit, shellCommand } from "../../src/commands";
+import {
+  configSetYaml,
+  kubectlEditSpec,
+  kubectlRevert,
+  kubectlReview,
+  kubectlSubmit,
+  shellCommand,
+} from "../../src/commands";
 
 const AWKWARD = ["", "a b", "it's", "$HOME `id` \\", "*", "~", "no", "1.10", 'x"\nEOF\ny', "\u202e\u0085\u{e0041}😀"];
 const OBJECT = { kubernetesNamespace: "config", name: "payments" };
@@ -29,6 +36,12 @@ test("the review command names the object and the digest", () => {
   expect(shell(`kubectl() { echo "$@"; }\n${kubectlRevert({ ...request, object: OBJECT }, "", TERMS) ?? ""}`)).toBe(
     "confman revert payments -n config --undo-window=1h --auto-undo --publish-at=2030-01-02T03:04:00Z\n",
   );
+});
+
+test("an object's governance change is withdrawn by an edit, since the plugin has no command for it", () => {
+  const request = { governance: { settings: { claim: OBJECT, settings: {}, loosens: "" } } } as PublishRequest;
+  expect(kubectlReview(request, "withdraw")).toBeUndefined();
+  expect(kubectlEditSpec(request)).toBe("kubectl edit confignamespace payments -n config");
 });
 
 test("a revert of a copy names the descendant", () => {

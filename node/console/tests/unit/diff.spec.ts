@@ -1,10 +1,10 @@
 import { expect, test } from "@playwright/test";
 
 import type { PublishRequest } from "../../src/api/types";
-import { applyPatch, changesOf, undoPatch } from "../../src/diff/changes";
+import { applyPatch, changesOf, subtleDifference, textsOf, undoPatch } from "../../src/diff/changes";
 import { alignLines, changedWords, foldRows, type Row } from "../../src/diff/rows";
 import { INVISIBLE } from "../../src/text";
-import { formatJson } from "../../src/values";
+import { contentOf, formatJson, indentJson } from "../../src/values";
 
 test("rows hold both texts whole, and folds hide only unchanged rows", () => {
   let seed = 1;
@@ -95,4 +95,38 @@ test("a request for settings shows its diff after other settings have changed", 
   expect(changes({ op: "remove", path: "/freeze/until", before: "soon" })).toMatchObject([
     { key: "freeze.until", before: { value: "soon" }, after: { kind: "absent" } },
   ]);
+});
+
+test("different values never have equal texts", () => {
+  const texts = ["", " ", "1", '"1"', "null", "true", "env://A", '"env://A"', "a", "a ", "a\n", "[]", "[\n  1\n]"];
+  const values = [
+    ...[...texts, 1, null, true, [], [1]].map((value) => ({ value })),
+    { value: "env://A", type: "secret-ref" },
+  ];
+  for (const before of values) {
+    for (const after of values.filter((each) => each !== before)) {
+      const [old, next] = textsOf({ key: "key", before: contentOf(before), after: contentOf(after) });
+      expect(old, JSON.stringify([before, after])).not.toBe(next);
+    }
+  }
+});
+
+test("a difference that is hard to see is named", () => {
+  const cases: [string | undefined, string, string | undefined][] = [
+    ["db", "db\n", "Final newline added"],
+    ["a\nb\n", "a\nb", "Final newline removed"],
+    [undefined, "db\n", "Ends with a newline"],
+    [undefined, "a\nb\n", undefined],
+    ["a\nb\n", "a\r\nb\r\n", "Only line endings differ"],
+    ["a\n\tb", "a\n  b ", "Only whitespace differs"],
+    ["caf\u00e9", "cafe\u0301", "Only Unicode normalization differs"],
+    ["a\n", "b\n", undefined],
+  ];
+  for (const [before, after, name] of cases) expect(subtleDifference([before, after])).toBe(name);
+});
+
+test("indenting JSON keeps digits, strings and the order of members", () => {
+  const plain = { list: [1, { 'a "b": {': "c\\" }, [], {}], none: null };
+  expect(indentJson(JSON.stringify(plain))).toBe(JSON.stringify(plain, null, 2));
+  expect(indentJson('{"10": 9223372036854775807,"2":1.10}')).toBe('{\n  "10": 9223372036854775807,\n  "2": 1.10\n}');
 });

@@ -34,3 +34,14 @@ test("a difference is shown even if it has no members, or is only one of order",
   expect(settingsSummary({ before: stages("a", "b"), after: stages("a", "b", "c") })).toContain("stages: added c");
   expect(settingsSummary({ before: stages("a", "b"), after: stages("b", "a", "c") })).toContain("→");
 });
+
+test("temporary roles are shown as grants, and a missing inheritRoles as its default", () => {
+  const grant = { role: "editor", subject: "user:carl", until: "2030-01-02T03:04:05Z" };
+  const extended = { ...grant, until: "2030-02-02T03:04:05Z" };
+  expect(summary({ temporaryRoles: [grant] }, { temporaryRoles: [extended] })).toBe(
+    "Temporary roles: removed user:carl as editor until 2030-01-02T03:04:05Z, " +
+      "added user:carl as editor until 2030-02-02T03:04:05Z",
+  );
+  expect(summary({}, { inheritRoles: false })).toBe("Inherit roles: Yes → No");
+  expect(summary({}, { inheritRoles: true })).toBe("");
+});

@@ -3,10 +3,10 @@ import { UndoIcon } from "@primer/octicons-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "wouter";
 
-import { useIsReread } from "../../api/reread";
 import { useRollout } from "../../api/rollouts";
 import type { Action, Rollout } from "../../api/types";
-import { Notice, Pending } from "../../components/states";
+import { useOverlays } from "../../components/overlays";
+import { Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
 import { count } from "../../text";
 import { urls } from "../../urls";
@@ -14,9 +14,9 @@ import { idOf, isRunning, unreadyPods } from "../rollout/changes";
 import { SkipNotice } from "../rollout/SkipNotice";
 import { Steps } from "../rollout/Steps";
 import { ChangeValues } from "../rollout/writes";
-import { ActionForm } from "./ActionForm";
+import { OfferedAction } from "./OfferedAction";
 import { TakeBackDialog } from "./TakeBack";
-import { isWayBack, movesRollout, wordsOf } from "./words";
+import { isWayBack, labelOf, movesRollout } from "./words";
 
 const NAMED_PODS = 5;
 
@@ -31,8 +31,7 @@ interface Props {
 
 /** An action of a rollout or of the Now page. One that takes a review leads to the request. */
 export function ActionButton({ action, request, label, isOnlyWay }: Props): ReactNode {
-  const [pressed, setPressed] = useState<Action>();
-  const onClose = (): void => setPressed(undefined);
+  const { showDialog } = useOverlays();
   const takesBack = isWayBack(action);
   const isOwnPromotion = action.action === "promote" && action.needs === "nobody";
   const rollout = useRollout(action.namespace, isOwnPromotion).data;
@@ -46,24 +45,22 @@ export function ActionButton({ action, request, label, isOnlyWay }: Props): Reac
     );
   }
   const isRoutine = isOwnPromotion && rollout && unreadyPodsPassedBy(action, rollout).length === 0;
+  const dialog = (close: () => void): ReactNode =>
+    request && takesBack ? (
+      <TakeBackDialog id={request} only={isOnlyWay ? action : undefined} onClose={close} />
+    ) : (
+      <RolloutDialog action={action} onClose={close} />
+    );
   return (
-    <>
-      <Button
-        size="xs"
-        variant={isRoutine ? undefined : "default"}
-        className={takesBack ? "danger" : isRoutine ? "go" : undefined}
-        leftSection={takesBack && <UndoIcon />}
-        onClick={() => setPressed(action)}
-      >
-        {label ?? (takesBack ? "Take back" : wordsOf(action).label)}
-      </Button>
-      {pressed &&
-        (request && isWayBack(pressed) ? (
-          <TakeBackDialog id={request} only={isOnlyWay ? pressed : undefined} onClose={onClose} />
-        ) : (
-          <RolloutDialog action={pressed} onClose={onClose} />
-        ))}
-    </>
+    <Button
+      size="xs"
+      variant={isRoutine ? undefined : "default"}
+      className={takesBack ? "danger" : isRoutine ? "go" : undefined}
+      leftSection={takesBack && <UndoIcon />}
+      onClick={() => showDialog(dialog)}
+    >
+      {label ?? (takesBack ? "Take back" : labelOf(action))}
+    </Button>
   );
 }
 
@@ -73,55 +70,47 @@ function unreadyPodsPassedBy({ action, request }: Action, rollout: Rollout): str
   return action === "promote" && movesStage ? unreadyPods(rollout) : [];
 }
 
-interface DialogProps {
-  action: Action;
-  onClose: () => void;
-}
-
-function RolloutDialog({ action, onClose }: DialogProps): ReactNode {
-  const query = useRollout(action.namespace);
-  const isReread = useIsReread(query);
+function RolloutDialog({ action, onClose }: { action: Action; onClose: () => void }): ReactNode {
+  const rollout = useRollout(action.namespace).data;
+  const [reason, setReason] = useState("");
+  const unready = rollout ? unreadyPodsPassedBy(action, rollout) : [];
+  const named = rollout?.changes.filter((change) =>
+    action.request ? idOf(change) === action.request : isRunning(change),
+  );
   return (
-    <Modal
-      opened
-      size={720}
-      onClose={onClose}
-      title={<Visible text={`${wordsOf(action).label} in ${action.namespace}?`} />}
-    >
-      {!isReread ? (
-        <Pending query={query} />
-      ) : query.data ? (
-        <RolloutForm action={action} rollout={query.data} onClose={onClose} />
-      ) : (
-        <p>This namespace no longer has a rollout.</p>
-      )}
+    <Modal opened size={720} onClose={onClose} title={<Visible text={`${labelOf(action)} in ${action.namespace}?`} />}>
+      <OfferedAction
+        action={action}
+        reason={reason}
+        onReasonChange={setReason}
+        isRisky={unready.length > 0}
+        onClose={onClose}
+      >
+        {(dryRun) => (
+          <>
+            <UnreadyPods names={unready} />
+            {rollout && <SkipNotice rollout={rollout} />}
+            {rollout && <Steps rollout={rollout} />}
+            {/* The first of two promotions moves nothing, so its dry run has no values. */}
+            {dryRun?.needs === "secondPublisher" &&
+              named?.map((change) => <ChangeValues key={change.index} change={change} />)}
+          </>
+        )}
+      </OfferedAction>
     </Modal>
   );
 }
 
-function RolloutForm({ action, rollout, onClose }: DialogProps & { rollout: Rollout }): ReactNode {
-  const [seen] = useState(rollout);
-  const named = seen.changes.filter((change) => !action.request || idOf(change) === action.request);
-  // A promotion moves the whole stage, so everything in it is shown.
-  const moved = action.action === "promote" && named.some(isRunning) ? seen.changes.filter(isRunning) : named;
-  const unready = unreadyPodsPassedBy(action, rollout);
+function UnreadyPods({ names }: { names: string[] }): ReactNode {
+  if (names.length === 0) return null;
   return (
-    <ActionForm action={action} revision={seen.revision} isRisky={unready.length > 0} onClose={onClose}>
-      {unready.length > 0 && (
-        <Notice
-          tone="warning"
-          title={`${count(unready.length, "pod")} with the change ${unready.length === 1 ? "is" : "are"} not ready`}
-        >
-          <p className="wraps">
-            <Visible text={unready.slice(0, NAMED_PODS).join(", ") + (unready.length > NAMED_PODS ? ", …" : "")} />
-          </p>
-        </Notice>
-      )}
-      <SkipNotice rollout={seen} />
-      <Steps rollout={seen} />
-      {moved.map((change) => (
-        <ChangeValues key={change.index} change={change} isReversed={isWayBack(action)} />
-      ))}
-    </ActionForm>
+    <Notice
+      tone="warning"
+      title={`${count(names.length, "pod")} with the change ${names.length === 1 ? "is" : "are"} not ready`}
+    >
+      <p className="wraps">
+        <Visible text={names.slice(0, NAMED_PODS).join(", ") + (names.length > NAMED_PODS ? ", …" : "")} />
+      </p>
+    </Notice>
   );
 }

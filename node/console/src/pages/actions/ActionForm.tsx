@@ -1,125 +1,114 @@
-import { Checkbox, Textarea } from "@mantine/core";
-import { type ReactNode, useState } from "react";
-import { useLocation } from "wouter";
+import { Textarea } from "@mantine/core";
+import type { ReactNode } from "react";
 
+import { type DryRun, perform, usePreview, type ValueAction } from "../../api/actions";
+import { hasStatus, isRefusal } from "../../api/client";
 import { useSingleMutation } from "../../api/mutation";
-import { readRequest, refreshAfterDecision } from "../../api/queries";
-import { decideRollout, useRollout } from "../../api/rollouts";
-import type { Action } from "../../api/types";
-import { activate, decide } from "../../api/writes";
+import { refreshAfterDecision } from "../../api/queries";
+import { Warnings } from "../../components/consequences";
 import { DialogFooter } from "../../components/DialogFooter";
-import { ErrorAlert, Notice } from "../../components/states";
+import { useOverlays } from "../../components/overlays";
+import { ErrorAlert, Loading, Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
-import { urls } from "../../urls";
-import { isWayBack, whoIsNeeded, wordsOf } from "./words";
+import { ChangedNotice, Readers } from "./Readers";
+import { describeDelivery, whoIsNeeded } from "./words";
 
-interface Props {
-  action: Action;
-  /** The digest of the request on the screen, which an undo needs. */
-  digest?: string;
-  /** The `revision` of the rollout on the screen, so that the decision cannot apply to a later stage or change. */
-  revision?: number;
-  /** Confirming is not the usual next step, so its button is plain. */
-  isRisky?: boolean;
-  onClose: () => void;
-  /** The changes that it acts on. */
-  children: ReactNode;
+const DONE: Record<ValueAction["kind"], string> = {
+  undo: "The change was undone",
+  activate: "The standby change was activated",
+  deactivate: "The activation was ended",
+  rollback: "The key was rolled back",
+  promote: "The change was promoted",
+  retry: "The change was retried",
+  abort: "The change was aborted",
+  submit: "The request was submitted",
+};
+
+/** The caller keeps the reason, so that it survives the choice of another action. */
+export interface Reason {
+  reason: string;
+  onReasonChange: (reason: string) => void;
 }
 
-/** Says what an action does and who else is needed, and sends it. */
-export function ActionForm({ action, digest = "", revision, isRisky, onClose, children }: Props): ReactNode {
-  const [reason, setReason] = useState("");
-  const [full, setFull] = useState(false);
-  const { action: kind, namespace, request } = action;
-  const [, navigate] = useLocation();
+interface Props extends Reason {
+  action: ValueAction;
+  /** True while `action` lacks the latest input. */
+  isBehind?: boolean;
+  label: string;
+  /** The label of the button, if it is not `label`. */
+  confirm?: string;
+  tone: "danger" | "go" | undefined;
+  onCancel: () => void;
+  /** Gets the node's response. */
+  onDone: (response: unknown) => unknown;
+  /** Further facts and fields. */
+  children?: (dryRun: DryRun | undefined) => ReactNode;
+}
+
+/** Shows the dry run of an action, and sends the action if it still does the same. */
+export function ActionForm(props: Props): ReactNode {
+  const { action, label, reason } = props;
+  const { announce } = useOverlays();
+  const preview = usePreview(action);
+  const { query, shown, accepted } = preview;
   const send = useSingleMutation({
-    mutationFn: async () => {
-      const comment = reason.trim() || undefined;
-      if (kind === "promote" || kind === "retry" || kind === "abort") {
-        const { carriers, decided = [] } = await decideRollout(namespace, {
-          action: kind,
-          request,
-          full,
-          revision,
-          comment,
-        });
-        return carriers?.length ? firstCarried(decided) : undefined;
-      }
-      const id = request ?? "";
-      if (kind === "deactivate") await activate(id, { end: true, comment });
-      else await decide({ id, digest }, "undo", reason);
-      return firstCarried([id]);
-    },
-    onSuccess: (carried) => {
-      onClose();
-      // This dialog disappears with the row that opened it, so the request's page shows what is left to do.
-      if (carried) navigate(urls.request(carried));
+    mutationFn: (dryRun: DryRun) => perform(action, dryRun, reason),
+    onSuccess: async (response, dryRun) => {
+      await props.onDone(response);
+      announce(resultOf(action, dryRun));
     },
     onSettled: refreshAfterDecision,
   });
+  // The action's own event may arrive before its response.
+  const isSent = send.isPending;
+  const delivery = shown && (describeDelivery(shown) ?? (action.kind === "promote" && ACCEPTED));
+  // A new dry run says why the action was refused.
+  const isExplained = isRefusal(send.error) && (hasStatus(send.error, 412) || query.error !== null);
   return (
-    <div className="stack">
-      <Effect action={action} skipsStages={full} />
-      {kind === "abort" && <Unstaged namespace={namespace} />}
-      {children}
-      {!isWayBack(action) && (
-        <Checkbox
-          label="Skip all remaining stages"
-          checked={full}
-          onChange={(event) => setFull(event.target.checked)}
-        />
+    <form
+      className="stack"
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (accepted && !props.isBehind) send.mutate(accepted);
+      }}
+    >
+      {query.isPending && <Loading />}
+      {shown && (
+        <>
+          <Notice tone={shown.needs === "nobody" ? "info" : "warning"} title={`${label}. ${whoIsNeeded(shown)}`}>
+            {delivery && (
+              <p>
+                <Visible text={delivery} />
+              </p>
+            )}
+          </Notice>
+          <Readers dryRun={shown} />
+          <Warnings warnings={shown.warnings} />
+        </>
       )}
+      {props.children?.(shown)}
       <Textarea
         label="Reason"
         placeholder="Optional, for the audit log"
         rows={2}
         data-autofocus
         value={reason}
-        onChange={(event) => setReason(event.target.value)}
+        onChange={(event) => props.onReasonChange(event.target.value)}
       />
-      <ErrorAlert error={send.error} />
-      <DialogFooter
-        tone={isWayBack(action) ? "danger" : isRisky ? undefined : "go"}
-        loading={send.isPending}
-        onCancel={onClose}
-        onConfirm={() => send.mutate()}
-      >
-        {wordsOf(action).label}
-        {isWayBack(action) && " now"}
+      {!isSent && <ErrorAlert error={query.error} retry={isRefusal(query.error) ? undefined : query.refetch} />}
+      {!isSent && <ChangedNotice preview={preview} error={send.error} />}
+      {!isExplained && <ErrorAlert error={send.error} />}
+      <DialogFooter tone={props.tone} disabled={!accepted || props.isBehind} loading={isSent} onCancel={props.onCancel}>
+        {props.confirm ?? label}
       </DialogFooter>
-    </div>
+    </form>
   );
 }
 
-/** The first of the requests `ids` whose values another change still has. */
-async function firstCarried(ids: string[]): Promise<string | undefined> {
-  for (const id of ids) {
-    // The decision has succeeded, even if this read fails.
-    const request = await readRequest(id).catch(() => undefined);
-    if (request?.delivery?.carriers?.length) return id;
-  }
-  return undefined;
-}
+const ACCEPTED = "The rollout then has finished with the change, which can no longer be aborted.";
 
-export function Effect({ action, skipsStages }: { action: Action; skipsStages?: boolean }): ReactNode {
-  const { label, effect } = wordsOf(action);
-  const needs = skipsStages ? "secondPublisher" : action.needs;
-  return (
-    <Notice tone={needs === "nobody" ? "info" : "warning"} title={`${label}. ${whoIsNeeded({ ...action, needs })}`}>
-      <p>{skipsStages ? "All applications get the change at once, and the bake begins." : effect}</p>
-      {action.urgent && <p>Keep it urgent, or it waits for a freeze or for other changes.</p>}
-    </Notice>
-  );
-}
-
-function Unstaged({ namespace }: { namespace: string }): ReactNode {
-  const unstaged = useRollout(namespace).data?.unstaged ?? [];
-  if (unstaged.length === 0) return null;
-  return (
-    <Notice tone="warning">
-      <p>
-        These are in no stage, and keep the change: <Visible text={unstaged.join(", ")} />.
-      </p>
-    </Notice>
-  );
+function resultOf({ kind, namespace }: ValueAction, { needs, applications }: DryRun): string {
+  if (needs === "secondPublisher") return `Your promotion in ${namespace} waits for a second reviewer.`;
+  const isWithheld = kind !== "abort" && applications.some((audience) => audience.isWithheld);
+  return `${DONE[kind]} in ${namespace}.${isWithheld ? " A rollout withholds it from some applications." : ""}`;
 }

@@ -8,7 +8,7 @@ import { Notice } from "../../components/states";
 import { KeyText } from "../../components/Visible";
 import { DiffTable } from "../../diff/DiffTable";
 import { takeSide } from "../../diff/markers";
-import { Proposal } from "../../diff/ProposeDialog";
+import { Proposal, type TypedReason } from "../../diff/ProposeDialog";
 import { type FilesProps, Resolution } from "../../diff/Resolution";
 import { shownKey } from "../../keys";
 import { requestName } from "../../title";
@@ -17,9 +17,10 @@ interface Props {
   request: PublishRequest;
   namespace: string;
   urgent?: boolean;
+  typedReason: TypedReason;
 }
 
-export function RevertProposal({ request, namespace, urgent }: Props): ReactNode {
+export function RevertProposal({ request, namespace, urgent, typedReason }: Props): ReactNode {
   const [resolved, setResolved] = useState<ConflictedFile[]>();
   const [editing, setEditing] = useState<ConflictedFile[]>();
   // Another file may come into conflict after the first ones were resolved.
@@ -33,10 +34,11 @@ export function RevertProposal({ request, namespace, urgent }: Props): ReactNode
   return (
     <Proposal
       submission={{ namespace, reverts: request.id, reason, urgent, resolved }}
+      typedReason={typedReason}
       // The command cannot carry the chosen lines.
       command={(given, terms) => (resolved ? undefined : kubectlRevert(request, given, terms, namespace))}
       conflicts={(files) => <Conflicts files={files} onChange={setEditing} onResolve={resolve} />}
-      footer={() =>
+      footer={
         resolved && (
           <div className="row">
             <Button variant="default" size="xs" onClick={() => setEditing(resolved)}>

@@ -1,20 +1,19 @@
 // The way back from a change: that of its request, else its inverse, else a restore of the whole namespace.
 import { Button } from "@mantine/core";
 import { UndoIcon } from "@primer/octicons-react";
-import { useQueries } from "@tanstack/react-query";
-import { type ReactNode, useState } from "react";
+import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import { requestQuery, useNamespace } from "../../api/queries";
-import { useDryRun } from "../../api/writes";
+import { useNamespace } from "../../api/queries";
 import { canWrite, useLogin } from "../../auth/login";
-import { useOpenRequests } from "../../components/OpenRequests";
+import { useOverlays } from "../../components/overlays";
 import { requestedChanges } from "../../diff/changes";
 import { ProposeDialog } from "../../diff/ProposeDialog";
 import { shownKey } from "../../keys";
 import { isWithin } from "../../paths";
 import { urls } from "../../urls";
 import { fileText } from "../../values";
+import { usePendingRevert } from "../actions/pendingRevert";
 import { TakeBack } from "../actions/TakeBack";
 import { type Activity, inverseOf, publishesRequest } from "./changes";
 import { RestorePreview } from "./RestoreDialog";
@@ -44,60 +43,51 @@ function fingerprint(
   return each.sort().join();
 }
 
-/** The ID of an open request that would take `change` back. Only those for its keys need to be read. */
-function usePendingRevert(change: Activity, mayRevert: boolean): string | undefined {
-  const { namespace, keys, request } = change;
-  const open = useOpenRequests(mayRevert && stands(change) ? namespace : undefined);
-  const candidates = keys
-    .flatMap(({ key }) => open.get(key) ?? [])
-    .filter(({ changedKeys }) => changedKeys && changedKeys.length <= keys.length);
-  const requests = useQueries({ queries: [...new Set(candidates.map(({ id }) => id))].map(requestQuery) });
-  const planned = useDryRun(
-    request && requests.length > 0 ? { namespace, reverts: request.id, reason: `Revert ${request.id}` } : undefined,
-  ).data;
-  const wanted = fingerprint(planned ? requestedChanges(planned) : inverseOf(change));
-  return requests.find(({ data }) => data && fingerprint(requestedChanges(data)) === wanted)?.data?.id;
-}
-
 export function RevertButton({ change }: { change: Activity }): ReactNode {
   const { me } = useLogin();
   const { namespace, request, time } = change;
-  const [open, setOpen] = useState<"revert" | "restore">();
+  const { showDialog } = useOverlays();
   const isReadable = useNamespace(namespace) !== undefined;
   const mayRevert = isReadable && me.roles.some((held) => canWrite(held.role) && isWithin(namespace, held.namespace));
-  const pending = usePendingRevert(change, mayRevert);
+  const pending = usePendingRevert(
+    mayRevert && stands(change) ? namespace : undefined,
+    change.keys.map(({ key }) => key),
+    (open) =>
+      request
+        ? open.review?.reverts === request.id
+        : fingerprint(requestedChanges(open)) === fingerprint(inverseOf(change)),
+  );
   if (!mayRevert) return null;
   if (change.keys.some(({ before }) => before?.erased)) return null;
-  const onClose = (): void => setOpen(undefined);
   const title = `Revert the change to ${change.keys[0] ? shownKey(change.keys[0].key) : namespace}`;
+  const dialog = (close: () => void): ReactNode =>
+    stands(change) ? (
+      <ProposeDialog
+        title={title}
+        submission={{ namespace, changes: inverseOf(change), reason: title }}
+        onClose={close}
+      />
+    ) : (
+      <RestorePreview namespace={namespace} time={new Date(Date.parse(time) - 1).toISOString()} onClose={close} />
+    );
   return (
     <div className="row">
       {pending && (
-        <Link className="label" data-tone="warning" href={urls.request(pending)}>
+        <Link className="label" data-tone="warning" href={urls.request(pending.id)}>
           Revert pending
         </Link>
       )}
       {request && (stands(change) || hasOverwrittenFile(change)) && <TakeBack id={request.id} size="xs" />}
-      {!(request && stands(change)) && (
+      {!(request && stands(change)) && !pending && (
         <Button
           variant="default"
           size="xs"
           className={stands(change) ? "danger" : undefined}
           leftSection={<UndoIcon />}
-          onClick={() => setOpen(stands(change) ? "revert" : "restore")}
+          onClick={() => showDialog(dialog)}
         >
           {stands(change) ? "Take back" : "Restore to before"}
         </Button>
-      )}
-      {open === "revert" && (
-        <ProposeDialog
-          title={title}
-          submission={{ namespace, changes: inverseOf(change), reason: title }}
-          onClose={onClose}
-        />
-      )}
-      {open === "restore" && (
-        <RestorePreview namespace={namespace} time={new Date(Date.parse(time) - 1).toISOString()} onClose={onClose} />
       )}
     </div>
   );

@@ -110,7 +110,9 @@ function KeyRow({ apiKey, onRevoke }: { apiKey: Schemas["ApiKeyView"]; onRevoke:
   const { name, principal, createdBy, createdAt, expiresAt, revokedAt, lastUsedAt } = apiKey;
   const { namespace, readOnly } = scopeOf(apiKey);
   const ended = revokedAt ? "Revoked" : expiresAt && !isAhead(expiresAt) ? "Expired" : undefined;
-  const hasRole = useNamespaces().data?.some(({ settings }) =>
+  const namespaces = useNamespaces().data;
+  const isStranded = !ended && namespaces?.every(({ path }) => !isWithin(path, namespace));
+  const hasRole = namespaces?.some(({ settings }) =>
     Object.values(settings.governance.roles ?? {}).some((subjects) => subjects.includes(principal)),
   );
   return (
@@ -130,7 +132,16 @@ function KeyRow({ apiKey, onRevoke }: { apiKey: Schemas["ApiKeyView"]; onRevoke:
         <NamespaceLink path={namespace} /> {readOnly && <Label>Read-only</Label>}
       </td>
       <td>
-        <Label tone={ended ? undefined : "success"}>{ended ?? "Active"}</Label>
+        {isStranded ? (
+          <>
+            <Label tone="warning">No namespace</Label>
+            <div className="muted small">
+              It reaches nothing now. Revoke it, unless {namespace} will be created again.
+            </div>
+          </>
+        ) : (
+          <Label tone={ended ? undefined : "success"}>{ended ?? "Active"}</Label>
+        )}
         {!ended && expiresAt && (
           <div className="muted small">
             until <Time at={expiresAt} exact />
@@ -140,7 +151,7 @@ function KeyRow({ apiKey, onRevoke }: { apiKey: Schemas["ApiKeyView"]; onRevoke:
       <td>
         {!ended && (
           <div className="row">
-            {!hasRole && (
+            {!hasRole && !isStranded && (
               <Link href={urls.settings(namespace, "roles")} state={{ grant: principal }}>
                 Grant a role
               </Link>
@@ -151,8 +162,8 @@ function KeyRow({ apiKey, onRevoke }: { apiKey: Schemas["ApiKeyView"]; onRevoke:
               className="danger"
               aria-label={`Revoke ${name}`}
               onClick={() => {
-                if (confirm(`Revoke ${name}? It stops working at once, and its name cannot be used again.`))
-                  onRevoke(name);
+                const effect = "Its next request is refused, and its open streams get no more changes.";
+                if (confirm(`Revoke ${name}? ${effect} Its name cannot be used again.`)) onRevoke(name);
               }}
             >
               Revoke

@@ -1,32 +1,21 @@
-import { Button, Checkbox, TextInput, Textarea } from "@mantine/core";
+import { Checkbox, TextInput, Textarea } from "@mantine/core";
 import type { ReactNode } from "react";
-import { useLocation } from "wouter";
 
-import { useSingleMutation } from "../../api/mutation";
 import type { Namespace } from "../../api/types";
-import { useLooseningEffect } from "../../auth/login";
-import { ErrorAlert } from "../../components/states";
-import { urls } from "../../urls";
-import { deleteNamespace } from "./api";
+import { useIsAdmin, useLooseningEffect } from "../../auth/login";
+import { DeleteNamespace } from "./DeleteNamespace";
 import { retentionOf } from "./inputs";
 import { SettingsForm } from "./SettingsForm";
 
 export function General({ namespace }: { namespace: Namespace }): ReactNode {
   const looseningEffect = useLooseningEffect();
-  const { path, settings, managedBy, effective } = namespace;
+  const isAdmin = useIsAdmin(namespace);
+  const { path, settings } = namespace;
   const { governance } = settings;
   const retention = {
     versions: String(governance.historyRetention?.versions ?? ""),
     days: String(governance.historyRetention?.days ?? ""),
   };
-  const [, navigate] = useLocation();
-  const remove = useSingleMutation({
-    mutationFn: deleteNamespace,
-    onSuccess: (pending) =>
-      navigate(pending ? urls.request(pending.requestId) : urls.browse(effective?.inheritsFrom[0] ?? "/"), {
-        state: pending,
-      }),
-  });
   return (
     <>
       <SettingsForm
@@ -93,25 +82,7 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
           </>
         )}
       </SettingsForm>
-      {path !== "/" && !managedBy && (
-        <div className="panel padded row spread">
-          <p>
-            Only an empty namespace can be deleted. If it inherits values or has stricter rules, deleting it{" "}
-            {looseningEffect}.
-          </p>
-          <Button
-            variant="default"
-            className="danger"
-            loading={remove.isPending}
-            onClick={() => {
-              if (confirm(`Delete ${path} with its settings?`)) remove.mutate(namespace);
-            }}
-          >
-            Delete namespace
-          </Button>
-        </div>
-      )}
-      <ErrorAlert error={remove.error} />
+      {path !== "/" && isAdmin && <DeleteNamespace namespace={namespace} />}
     </>
   );
 }

@@ -14,8 +14,9 @@ import { initialUndoWindow } from "../../terms";
 import { urls, useQueryParameters } from "../../urls";
 import { createNamespace } from "./api";
 import { formOf } from "./fields";
+import { type Grant, rolesOf } from "./inputs";
 import { configNamespaceYaml } from "./manifest";
-import { type Grant, Grants, rolesOf } from "./Roles";
+import { Grants } from "./Roles";
 
 export function NewNamespacePage(): ReactNode {
   const query = useNamespaces();
@@ -40,6 +41,7 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
     description: "",
     owner: "",
     grants: [] as Grant[],
+    inheritRoles: true,
     allowsUndo: true,
     requireApproval: undefined as boolean | undefined,
     isManifest: Boolean(managedBy) || config.mode === "kubectl",
@@ -70,17 +72,22 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
       const defaultUndoWindow = input.allowsUndo ? undoWindow : undefined;
       const workflow =
         isStricter || defaultUndoWindow ? { requireApproval: isStricter || undefined, defaultUndoWindow } : undefined;
-      const roles = input.grants.length > 0 ? rolesOf(input.grants) : undefined;
+      const { roles, temporaryRoles } = rolesOf(input.grants);
+      const access = {
+        roles: Object.keys(roles).length > 0 ? roles : undefined,
+        temporaryRoles: temporaryRoles.length > 0 ? temporaryRoles : undefined,
+        inheritRoles: input.inheritRoles ? undefined : false,
+      };
       if (input.isManifest) {
         const object = { ...input, name: path.slice(1).replace(/[^a-z0-9]+/g, "-") };
         const clusterRef = { name: input.cluster, namespace: input.clusterNamespace || undefined };
-        return configNamespaceYaml(object, { clusterRef, path, description, owner, roles, workflow });
+        return configNamespaceYaml(object, { clusterRef, path, description, owner, ...access, workflow });
       }
       if (!isAdmin)
         throw new InputError("Permission denied", `To create ${path}, you must be an admin of the namespace above it.`);
       const written = await createNamespace({
         path,
-        settings: { description, governance: { owner, roles, workflow } },
+        settings: { description, governance: { owner, ...access, workflow } },
       });
       navigate("requestId" in written ? urls.request(written.requestId) : urls.settings(path, "roles"), {
         state: written,
@@ -111,6 +118,11 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
       <TextInput label="Owner" description="How to reach the team." {...text("owner")} />
       <h2>Roles</h2>
       <Grants input={input} set={set} />
+      <Checkbox
+        label="Inherit roles"
+        description="Without this, only these roles and the admins of / apply. Add yourself to keep access."
+        {...check("inheritRoles")}
+      />
       <h2>Changes</h2>
       {undoWindow && (
         <Checkbox

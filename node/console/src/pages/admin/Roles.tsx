@@ -1,15 +1,17 @@
-import { NativeSelect, TextInput } from "@mantine/core";
+import { Checkbox, NativeSelect, TextInput } from "@mantine/core";
 import { type ReactNode, useEffect } from "react";
 import { Link } from "wouter";
 
 import type { Namespace } from "../../api/types";
 import { useLogin, useLooseningEffect } from "../../auth/login";
+import { Label } from "../../components/page";
 import { Notice } from "../../components/states";
 import { Name } from "../../components/Visible";
+import { isAhead } from "../../terms";
 import { OPERATOR } from "../../text";
 import { urls } from "../../urls";
 import { type Form, ListEditor, options } from "./fields";
-import { subjectOf } from "./inputs";
+import { type Grant, grantsOf, rolesOf } from "./inputs";
 import { SettingsForm } from "./SettingsForm";
 import { useSubjectHints } from "./subjects";
 
@@ -18,37 +20,36 @@ const ROLES = {
   editor: "editor: also submits",
   publisher: "publisher: also approves",
   admin: "admin: also changes settings",
-  secretReader: "secretReader: reads, with secrets",
+  secretReader: "secretReader: reads secrets",
 };
-
-export interface Grant {
-  subject: string;
-  role: string;
-}
 
 interface Input {
   grants: Grant[];
-}
-
-export function rolesOf(grants: Grant[]): Record<string, string[]> {
-  const roles: Record<string, string[]> = {};
-  for (const { subject, role } of grants) roles[role] = [...new Set([...(roles[role] ?? []), subjectOf(subject)])];
-  return roles;
+  inheritRoles: boolean;
 }
 
 export function Roles({ namespace }: { namespace: Namespace }): ReactNode {
   const looseningEffect = useLooseningEffect();
   const { path, settings, managedBy } = namespace;
   const { config, me } = useLogin();
+  const { governance } = settings;
   // The operator adds itself as a viewer for projections; manifests do not list it.
-  const grants = Object.entries(settings.governance.roles ?? {})
-    .flatMap(([role, subjects]) => subjects.map((subject) => ({ subject, role })))
-    .filter(({ subject }) => !(managedBy && subject === OPERATOR));
+  const grants = grantsOf(governance).filter(({ subject }) => !(managedBy && subject === OPERATOR));
+  const stored = { grants, inheritRoles: governance.inheritRoles ?? true };
+  const toSpec = (input: Input): object => {
+    const { roles, temporaryRoles } = rolesOf(input.grants);
+    const removal = (isStored: boolean): null | undefined => (isStored ? null : undefined);
+    return {
+      roles,
+      temporaryRoles: temporaryRoles.length > 0 ? temporaryRoles : removal(grants.some(({ until }) => until)),
+      inheritRoles: input.inheritRoles ? removal(!stored.inheritRoles) : false,
+    };
+  };
   return (
     <>
       <p className="muted">
-        Granting a role {looseningEffect}. A removal applies at once.{" "}
-        <Link href={urls.browse(path, { tab: "policy" })}>Inherited roles</Link> also apply.
+        Granting a role {looseningEffect}. A removal applies at once. The{" "}
+        <Link href={urls.browse(path, { tab: "policy" })}>roles in force</Link> include inherited ones.
       </p>
       <p className="muted">
         A subject is <code>user:NAME</code>, <code>group:NAME</code>, <code>serviceaccount:NAMESPACE/NAME</code> or{" "}
@@ -66,17 +67,33 @@ export function Roles({ namespace }: { namespace: Namespace }): ReactNode {
       )}
       <SettingsForm
         namespace={namespace}
-        subresource="roles"
-        stored={{ grants }}
-        toBody={(input) => ({ roles: rolesOf(input.grants) })}
+        subresource="settings"
+        name="roles"
+        stored={stored}
+        toBody={({ grants, inheritRoles }) => ({
+          ...settings,
+          governance: { ...governance, ...rolesOf(grants), inheritRoles },
+        })}
+        toSpec={toSpec}
       >
-        {(form) => <Grants {...form} />}
+        {(form) => (
+          <>
+            <Grants {...form} />
+            {path !== "/" && governance.inherit !== false && (
+              <Checkbox
+                label="Inherit roles"
+                description={`Without this, only these roles and the admins of / apply. Values are still inherited. Changing it ${looseningEffect}.`}
+                {...form.check("inheritRoles")}
+              />
+            )}
+          </>
+        )}
       </SettingsForm>
     </>
   );
 }
 
-export function Grants({ input, set }: Pick<Form<Input>, "input" | "set">): ReactNode {
+export function Grants({ input, set }: Pick<Form<Pick<Input, "grants">>, "input" | "set">): ReactNode {
   const hintFor = useSubjectHints();
   // From the list of API keys. It is not in the address, so that nobody's link can slip a grant into the form.
   useEffect(() => {
@@ -86,13 +103,13 @@ export function Grants({ input, set }: Pick<Form<Input>, "input" | "set">): Reac
     set({ grants: [...input.grants, { subject, role: "viewer" }] });
   });
   return (
-    <ListEditor
+    <ListEditor<Grant>
       noun="role"
       items={input.grants}
       blank={{ subject: "", role: "viewer" }}
       onChange={(grants) => set({ grants })}
     >
-      {({ text, input: { subject, role } }) => (
+      {({ text, set, input: { subject, role, until = "" } }) => (
         <>
           <TextInput
             aria-label="Subject"
@@ -104,8 +121,26 @@ export function Grants({ input, set }: Pick<Form<Input>, "input" | "set">): Reac
             {...text("subject")}
           />
           <NativeSelect aria-label="Role" data={options(ROLES, role)} {...text("role")} />
+          <TextInput
+            aria-label="Until"
+            type="datetime-local"
+            description={describeEnd(until)}
+            inputWrapperOrder={["input", "description"]}
+            value={until}
+            onChange={({ target }) => set({ until: target.value || undefined })}
+          />
         </>
       )}
     </ListEditor>
+  );
+}
+
+function describeEnd(until: string): ReactNode {
+  if (!until) return "No end. Set a time for a temporary role.";
+  if (isAhead(until)) return `Ends at this time in ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`;
+  return (
+    <>
+      <Label tone="warning">Ended</Label> It grants nothing.
+    </>
   );
 }

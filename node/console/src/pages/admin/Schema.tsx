@@ -4,13 +4,15 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import type { Namespace, Schemas, Violation } from "../../api/types";
+import type { Namespace, Schemas, Violation, Warning } from "../../api/types";
 import { jsonError, TYPING_PAUSE_MS } from "../../api/writes";
 import { useIsAdmin, useLooseningEffect } from "../../auth/login";
+import { Warnings } from "../../components/consequences";
 import { CodeEditor } from "../../components/LazyEditor";
 import { InputError, Notice, Pending, Violations } from "../../components/states";
 import { count } from "../../text";
 import { urls } from "../../urls";
+import { indentJson } from "../../values";
 import { dryRunSchema } from "./api";
 import { options } from "./fields";
 import { SettingsForm } from "./SettingsForm";
@@ -28,7 +30,7 @@ function inputOf(binding?: Schemas["SchemaBinding"] | null): Input {
   const stored = binding && "stored" in binding ? binding.stored : undefined;
   return {
     source: Object.keys(binding ?? {})[0] ?? "none",
-    json: inline?.includes("\n") ? inline : JSON.stringify(JSON.parse(inline ?? TEMPLATE), null, 2),
+    json: inline?.includes("\n") ? inline : indentJson(inline ?? TEMPLATE),
     path: stored?.path ?? "",
     revision: String(stored?.revision ?? 1),
     reference: stored,
@@ -37,9 +39,9 @@ function inputOf(binding?: Schemas["SchemaBinding"] | null): Input {
 
 function bindingOf({ source, json, path, revision, reference }: Input): Schemas["SchemaBinding"] {
   if (source === "stored") return { stored: { ...reference, path, revision: Number(revision) } };
-  const error = jsonError(json);
+  const error = jsonError(json.trim());
   if (error) throw new InputError("This schema is not valid", `It is not JSON: ${error}`);
-  return { inline: json.trim() };
+  return { inline: json };
 }
 
 function toBody(input: Input): { schema: Schemas["SchemaBinding"] | null } {
@@ -57,10 +59,10 @@ export function Schema({ namespace }: { namespace: Namespace }): ReactNode {
   const stored = inputOf(namespace.settings.governance.schema);
   return (
     <SettingsForm namespace={namespace} subresource="schema" stored={stored} toBody={toBody} toSpec={toSpec}>
-      {({ input, set, text }) => (
+      {({ input, set, text }, warned) => (
         <>
           <p className="muted">
-            A JSON Schema with one property for each key. Inherited schemas also apply. Replacing or removing a schema
+            A JSON Schema with one property for each key. Inherited schemas also apply. Replacing or removing a schema{" "}
             {looseningEffect}.
           </p>
           <div className="fields">
@@ -87,7 +89,7 @@ export function Schema({ namespace }: { namespace: Namespace }): ReactNode {
           {isAdmin && (input.source === "inline" || (input.source === "stored" && input.path)) && (
             <section className="stack tight" aria-label="Dry run">
               <h2>Dry run</h2>
-              <DryRun path={namespace.path} input={input} />
+              <DryRun path={namespace.path} input={input} warned={warned} />
             </section>
           )}
         </>
@@ -96,7 +98,7 @@ export function Schema({ namespace }: { namespace: Namespace }): ReactNode {
   );
 }
 
-function DryRun({ path, input }: { path: string; input: Input }): ReactNode {
+function DryRun({ path, input, warned }: { path: string; input: Input; warned?: Warning[] }): ReactNode {
   const typed = JSON.stringify(input);
   const [settled] = useDebouncedValue(typed, TYPING_PAUSE_MS);
   const query = useQuery({
@@ -107,11 +109,14 @@ function DryRun({ path, input }: { path: string; input: Input }): ReactNode {
     queryFn: () => dryRunSchema(path, bindingOf(input)),
   });
   if (!query.data) return <Pending query={query} />;
-  const { live, requests } = query.data;
+  const { live, requests, warnings = [] } = query.data;
   const list = (violations: unknown[]): ReactNode => <Violations violations={violations as Violation[]} />;
   return (
     <>
-      {live.length + requests.length === 0 && <Notice tone="success" title="Live values and open requests match" />}
+      <Warnings warnings={warnings} except={warned} />
+      {live.length + requests.length + warnings.length === 0 && (
+        <Notice tone="success" title="Live values and open requests match" />
+      )}
       {live.length > 0 && (
         <Notice tone="warning" title={`${count(live.length, "violation")} in live values, which stay live`}>
           {list(live)}

@@ -164,7 +164,7 @@ function Deliveries({ path }: { path: string }): ReactNode {
           </td>
           <td className="wide">
             {lastAttemptAt && <Time at={lastAttemptAt} />}
-            {lastResult && <Visible text={`: ${lastResult}`} />}
+            {lastResult && <Visible text={lastAttemptAt ? `: ${lastResult}` : capitalized(lastResult)} />}
           </td>
         </tr>
       ))}

@@ -4,6 +4,7 @@ import { queryClient } from "../../api/queries";
 import type { Namespace, Schemas } from "../../api/types";
 import { once } from "../../api/writes";
 import { namespaceTarget } from "../../paths";
+import { PREFIX } from "../../urls";
 
 /** `settings` is all of them. */
 export type Subresource = "settings" | "roles" | "workflow" | "schema" | "freeze" | "webhooks";
@@ -29,6 +30,21 @@ export function putSettings({ path, revision }: Namespace, subresource: Subresou
   return refreshAfter(once([path, revision, body], put));
 }
 
+/** Fails like the write itself if the settings are no longer those of `namespace`. */
+export async function dryRunSettings(
+  { path, revision }: Namespace,
+  subresource: Subresource,
+  body: object,
+): Promise<Schemas["SchemaReport"]> {
+  const params = {
+    path: target(path, subresource),
+    header: { "If-Match": `"${revision}"` },
+    query: { dryRun: "true" },
+  };
+  const report = dataOf(api.PUT(ROUTE, { params, body: body as Schemas["NamespaceSettings"] }));
+  return (await report.catch(() => refreshAfter(report))) as Schemas["SchemaReport"];
+}
+
 export async function dryRunSchema(path: string, schema: Schemas["SchemaBinding"]): Promise<Schemas["SchemaReport"]> {
   const params = { path: target(path, "schema"), query: { dryRun: "true" } };
   return (await dataOf(api.PUT(ROUTE, { params, body: { schema } }))) as Schemas["SchemaReport"];
@@ -45,9 +61,21 @@ export function createNamespace(body: Schemas["CreateNamespaceBody"]): Promise<W
   return refreshAfter(once(body, post));
 }
 
+export async function dryRunDeletion(path: string): Promise<Schemas["SubtreeView"]> {
+  const params = { path: target(path, "settings"), query: { recursive: "true", dryRun: "true" } };
+  return (await dataOf(api.DELETE(ROUTE, { params }))) as unknown as Schemas["SubtreeView"];
+}
+
+/** What a deletion applies to: the empty namespace at `revision`, or the subtree with `digest`. */
+export type Shown = { revision: number } | { digest: string };
+
 /** Returns the request if the deletion needs approval. */
-export async function deleteNamespace({ path, revision }: Namespace): Promise<Schemas["PendingView"] | undefined> {
-  const params = { path: target(path, "settings"), header: { "If-Match": `"${revision}"` } };
+export async function deleteNamespace(path: string, shown: Shown): Promise<Schemas["PendingView"] | undefined> {
+  const condition =
+    "digest" in shown
+      ? { query: { recursive: "true", digest: shown.digest } }
+      : { header: { "If-Match": `"${shown.revision}"` } };
+  const params = { path: target(path, "settings"), ...condition };
   return (await refreshAfter(api.DELETE(ROUTE, { params }))).data;
 }
 
@@ -65,5 +93,5 @@ export function issueKey(
 
 /** The slashes in a key's name must not be escaped. */
 export async function revokeKey(name: string): Promise<void> {
-  await refreshAfter(send(new Request(`/api/v1/keys/${name}`, { method: "DELETE" })));
+  await refreshAfter(send(new Request(`${PREFIX}/api/v1/keys/${name}`, { method: "DELETE" })));
 }

@@ -1,7 +1,7 @@
 // What the forms of the settings have in common.
 import { ActionIcon, Button } from "@mantine/core";
 import { PlusIcon, TrashIcon } from "@primer/octicons-react";
-import type { ReactNode } from "react";
+import type { MouseEvent, ReactNode } from "react";
 
 type FieldOf<Input, Type> = { [Name in keyof Input]: Input[Name] extends Type ? Name : never }[keyof Input];
 type Bound<Props> = Props & { onChange: (event: { target: Props }) => void };
@@ -39,6 +39,10 @@ interface ListProps<Item> {
 }
 
 export function ListEditor<Item>({ noun, items, blank, onChange, children }: ListProps<Item>): ReactNode {
+  // The second click of a double click would hit the row that has moved under the pointer.
+  const changeOnce = ({ detail }: MouseEvent, next: Item[]): void => {
+    if (detail <= 1) onChange(next);
+  };
   return (
     <>
       {items.length > 0 && (
@@ -50,7 +54,7 @@ export function ListEditor<Item>({ noun, items, blank, onChange, children }: Lis
                 variant="default"
                 size={36}
                 aria-label={`Remove ${noun} ${index + 1}`}
-                onClick={() => onChange(items.toSpliced(index, 1))}
+                onClick={(click) => changeOnce(click, items.toSpliced(index, 1))}
               >
                 <TrashIcon />
               </ActionIcon>
@@ -58,7 +62,12 @@ export function ListEditor<Item>({ noun, items, blank, onChange, children }: Lis
           ))}
         </div>
       )}
-      <Button variant="default" mr="auto" leftSection={<PlusIcon />} onClick={() => onChange([...items, blank])}>
+      <Button
+        variant="default"
+        mr="auto"
+        leftSection={<PlusIcon />}
+        onClick={(click) => changeOnce(click, [...items, blank])}
+      >
         Add {noun}
       </Button>
     </>

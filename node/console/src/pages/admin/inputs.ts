@@ -119,10 +119,44 @@ export function workflowOf(input: WorkflowInput, { settings }: Namespace): Schem
   };
 }
 
-/** The field has no seconds. Dropping those of an untouched time would shorten the freeze, which needs approval. */
+/** The field has no seconds. Dropping those of an untouched time would shorten a freeze or a role. */
 function timeOf(typed: string, stored?: string | null): string | undefined {
   if (stored && typed === localTime(stored)) return stored;
   return typed ? new Date(typed).toISOString() : undefined;
+}
+
+/** A role with an end is temporary. */
+export interface Grant {
+  subject: string;
+  role: string;
+  until?: string;
+  stored?: Schemas["TemporaryRole"];
+}
+
+export function grantsOf({ roles, temporaryRoles = [] }: Schemas["Governance"]): Grant[] {
+  return [
+    ...Object.entries(roles ?? {}).flatMap(([role, subjects]) => subjects.map((subject) => ({ subject, role }))),
+    ...temporaryRoles.map((stored) => ({
+      subject: stored.subject,
+      role: stored.role,
+      until: localTime(stored.until),
+      stored,
+    })),
+  ];
+}
+
+export function rolesOf(grants: Grant[]): {
+  roles: Record<string, string[]>;
+  temporaryRoles: Schemas["TemporaryRole"][];
+} {
+  const roles: Record<string, string[]> = {};
+  const temporaryRoles: Schemas["TemporaryRole"][] = [];
+  for (const { role, stored, ...typed } of grants) {
+    const [subject, until] = [subjectOf(typed.subject), timeOf(typed.until ?? "", stored?.until)];
+    if (until) temporaryRoles.push({ ...stored, role, subject, until });
+    else roles[role] = [...new Set([...(roles[role] ?? []), subject])];
+  }
+  return { roles, temporaryRoles };
 }
 
 export function freezeOf(

@@ -3,7 +3,7 @@ import { useMemo } from "react";
 
 import { useNamespaces, useRequests } from "../../api/queries";
 import { useLogin } from "../../auth/login";
-import { subjectOf } from "./inputs";
+import { grantsOf, subjectOf } from "./inputs";
 
 const MAX_TYPOS = 2;
 
@@ -30,7 +30,7 @@ export function useSubjectHints(): (typed: string) => string | undefined {
       new Set([
         me.principal,
         ...me.groups,
-        ...(namespaces ?? []).flatMap(({ settings }) => Object.values(settings.governance.roles ?? {}).flat()),
+        ...(namespaces ?? []).flatMap(({ settings }) => grantsOf(settings.governance).map(({ subject }) => subject)),
         ...(requests ?? []).flatMap(({ requestedBy, approvers }) => [requestedBy, ...approvers]),
       ]),
     [me, namespaces, requests],

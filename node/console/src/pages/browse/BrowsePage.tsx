@@ -1,15 +1,16 @@
 import { GearIcon, GitCompareIcon, LogIcon, PencilIcon, PulseIcon, RepoIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
-import { Redirect } from "wouter";
+import { Link, Redirect, useLocation } from "wouter";
 
 import { useAncestors, useNamespaces } from "../../api/queries";
 import { useRollout } from "../../api/rollouts";
 import type { Namespace } from "../../api/types";
 import { useRefusal, useSettingsRefusal } from "../../auth/login";
+import { handToEditor, useFileDrop } from "../../components/fileDrop";
 import { FreezeNotice } from "../../components/FreezeNotice";
 import { GuardedButton, RefusalNote } from "../../components/GuardedButton";
 import { Label, NamespaceLink, PageHeader, TabLinks } from "../../components/page";
-import { Empty, Pending } from "../../components/states";
+import { Empty, Notice, Pending } from "../../components/states";
 import { Visible } from "../../components/Visible";
 import { WithheldNotice } from "../../components/WithheldNotice";
 import { useUnsent } from "../../edits";
@@ -34,7 +35,10 @@ export function BrowsePage({ namespace: path }: { namespace: string }): ReactNod
       {namespace ? (
         <Contents key={path} namespace={namespace} />
       ) : (
-        <Empty title="Namespace not found">It does not exist, or you have no role in it.</Empty>
+        <Empty title="Namespace not found">
+          It does not exist, or you have no role in it. If it was deleted, see{" "}
+          <Link href={urls.audit({ namespace: path })}>its audit log</Link>.
+        </Empty>
       )}
     </div>
   );
@@ -63,6 +67,12 @@ function Contents({ namespace }: { namespace: Namespace }): ReactNode {
   const rollout = useRollout(path).data;
   const editRefusal = useRefusal(path, "editor");
   const settingsRefusal = useSettingsRefusal(path);
+  const [, navigate] = useLocation();
+  const isDragging = useFileDrop((file) => {
+    if (editRefusal) return;
+    handToEditor(path, file);
+    navigate(urls.edit(path));
+  });
   const rolloutTab = {
     label: "Rollout",
     href: urls.browse(path, { tab: "rollout" }),
@@ -110,6 +120,7 @@ function Contents({ namespace }: { namespace: Namespace }): ReactNode {
         {managedBy && <Label tone="info">Managed in Kubernetes</Label>}
       </PageHeader>
       <RefusalNote refusal={editRefusal ?? (tab === "policy" ? settingsRefusal : undefined)} namespace={path} />
+      {isDragging && <Notice tone="info">{editRefusal ?? `Drop the file to import it into ${path}.`}</Notice>}
       <FreezeNotice namespace={path} />
       <FreezesBelow path={path} />
       {showsValues && <WithheldNotice namespace={path} />}

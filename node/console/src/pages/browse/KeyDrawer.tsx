@@ -4,9 +4,10 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import { api, dataOf } from "../../api/client";
+import { api, ApiError, dataOf } from "../../api/client";
 import { useConfigSets, useKeysBelow, useNamespace } from "../../api/queries";
 import type { EffectiveValue, KeyMeta } from "../../api/types";
+import { useDryRun } from "../../api/writes";
 import { useLogin, useRefusal } from "../../auth/login";
 import { CodeBlock } from "../../components/CodeBlock";
 import { Expiry } from "../../components/Expiry";
@@ -23,7 +24,7 @@ import { shownKey } from "../../keys";
 import { keyTarget } from "../../paths";
 import { isLarge } from "../../syntax";
 import { urls } from "../../urls";
-import { contentOf, fileText, textOf } from "../../values";
+import { contentOf, fileText, isObject, textOf } from "../../values";
 
 interface Props {
   namespace: string;
@@ -31,6 +32,15 @@ interface Props {
   /** The inherited value that it hides. */
   overridden?: EffectiveValue;
   onClose: () => void;
+}
+
+/** Tries an override in a dry run, since an editor of this namespace may have no role where the key is final. */
+function useIsFinalAbove(namespace: string, { key, origin }: EffectiveValue, mayEdit: boolean): boolean {
+  const { error } = useDryRun(
+    mayEdit && origin !== namespace ? { namespace, changes: [{ key, json: "null" }] } : undefined,
+  );
+  const rejection: unknown = error instanceof ApiError && error.problem.rejection;
+  return isObject(rejection) && "finalKey" in rejection;
 }
 
 export function KeyDrawer({ namespace, value, overridden, onClose }: Props): ReactNode {
@@ -47,6 +57,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
       return (await dataOf(api.GET("/api/v1/config/{path}", { params }))) as KeyMeta;
     },
   });
+  const isFinal = useIsFinalAbove(namespace, value, !refusal) || meta?.final;
   const set = useConfigSets(origin, config.mode === "kubectl").find(({ keys }) => keys.includes(key));
   const open = useOpenRequests(namespace).get(key);
   const below = useKeysBelow(namespace, key).data?.items.filter((it) => it.key === key && it.namespace !== namespace);
@@ -79,9 +90,16 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
         <WithheldNotice namespace={namespace} onlyKey={key} />
         <Value value={value} label={`Value of ${shownKey(key)}`} />
         <div className="row">
-          <GuardedButton refusal={refusal} href={urls.edit(namespace, key)} className="go" leftSection={<PencilIcon />}>
-            {origin === namespace ? "Edit" : "Override here"}
-          </GuardedButton>
+          {(origin === namespace || !isFinal) && (
+            <GuardedButton
+              refusal={refusal}
+              href={urls.edit(namespace, key)}
+              className="go"
+              leftSection={<PencilIcon />}
+            >
+              {origin === namespace ? "Edit" : "Override here"}
+            </GuardedButton>
+          )}
           {canReadOrigin && (
             <Button component={Link} href={urls.history(origin, key)} variant="default" leftSection={<HistoryIcon />}>
               History
@@ -97,7 +115,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
             ["Published", <Time at={value.publishedAt} exact />],
             ["Expires", value.expiresAt && <Moment at={value.expiresAt} />],
             ["ConfigSet", set && `${set.kubernetesNamespace}/${set.name}`],
-            ["Final", meta?.final && "Namespaces below cannot override it"],
+            ["Final", isFinal && `Namespaces below ${origin} cannot override it`],
             [
               "Tags",
               meta?.tags?.map((tag) => (

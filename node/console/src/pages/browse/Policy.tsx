@@ -7,11 +7,13 @@ import { useLogin, useSettingsRefusal } from "../../auth/login";
 import { ApproverRule } from "../../components/ApproverRule";
 import { CodeBlock } from "../../components/CodeBlock";
 import { Warnings } from "../../components/consequences";
+import { Expiry } from "../../components/Expiry";
 import { GovernanceRequests } from "../../components/OpenRequests";
 import { DataTable, Facts, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Pending } from "../../components/states";
 import { Name, Visible } from "../../components/Visible";
+import { isAhead } from "../../terms";
 import { count } from "../../text";
 import { urls } from "../../urls";
 
@@ -24,7 +26,7 @@ const WARNING_MODES: Record<string, string> = {
 export function Policy({ namespace, ancestors }: { namespace: Namespace; ancestors: Namespace[] }): ReactNode {
   const { me } = useLogin();
   const { path, settings, managedBy, effective } = namespace;
-  const { owner, inherit, historyRetention: retention } = settings.governance;
+  const { owner, inherit, inheritRoles, historyRetention: retention } = settings.governance;
   const workflow = effective?.workflow;
   const protectInherited = effective?.protectInherited;
   const rules = effective?.approverRules ?? [];
@@ -34,12 +36,17 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
   const source = settings.governance.workflow?.pullRequests;
   const lineage = [namespace, ...ancestors];
   const schemas = useSchemas(lineage);
-  const grants = lineage.flatMap((each) =>
-    (["admin", "publisher", "editor", "secretReader", "viewer"] as const).flatMap((role) =>
-      (each.settings.governance.roles?.[role] ?? []).map((subject) => ({ subject, role, from: each.path })),
-    ),
-  );
+  const lastWithRoles = lineage.findIndex((each) => each.settings.governance.inheritRoles === false);
+  const grants = lineage.slice(0, lastWithRoles < 0 ? undefined : lastWithRoles + 1).flatMap((each) => {
+    const { roles, temporaryRoles = [] } = each.settings.governance;
+    const permanent = (["admin", "publisher", "editor", "secretReader", "viewer"] as const).flatMap((role) =>
+      (roles?.[role] ?? []).map((subject) => ({ subject, role, until: undefined })),
+    );
+    const temporary = temporaryRoles.filter(({ until }) => isAhead(until));
+    return [...permanent, ...temporary].map((grant) => ({ ...grant, from: each.path }));
+  });
   const unreadable = (effective?.inheritsFrom.length ?? 0) - ancestors.length;
+  const inheritedParts = inheritRoles === false ? "Values and schemas" : "Values, roles and schemas";
   const channels = [workflow?.channels?.kubernetes && "Kubernetes", workflow?.channels?.http && "HTTP"];
 
   return (
@@ -76,7 +83,7 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
               ["Keys per request", workflow?.maxKeysPerRequest],
               ["Warnings", workflow && WARNING_MODES[workflow.warnings ?? "unset"]],
               ["Requests through", channels.filter(Boolean).join(" and ")],
-              ["Inheritance", path !== "/" && (inherit === false ? "Off" : "Values, roles and schemas")],
+              ["Inheritance", path !== "/" && (inherit === false ? "Off" : inheritedParts)],
               [
                 "Inherited values",
                 protectInherited != null &&
@@ -117,12 +124,14 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
       </div>
       {grants.length > 0 && (
         <DataTable label="Roles" head={["Subject", "Role", "Granted in"]}>
-          {grants.map(({ subject, role, from }) => (
-            <tr key={`${from} ${role} ${subject}`}>
+          {grants.map(({ subject, role, until, from }) => (
+            <tr key={`${from} ${role} ${subject} ${until}`}>
               <td>
                 <Principal name={subject} avatar />
               </td>
-              <td>{role}</td>
+              <td>
+                {role} <Expiry at={until} />
+              </td>
               <td>
                 <NamespaceLink path={from} />
               </td>
@@ -132,10 +141,11 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
       )}
       <p className="muted">
         Admins of <code>/</code> have every role.{" "}
-        {unreadable > 0 && `Roles and schemas also come from ${count(unreadable, "namespace")} that you cannot read.`}
+        {unreadable > 0 &&
+          `${lastWithRoles < 0 ? "Roles and schemas" : "Schemas"} also come from ${count(unreadable, "namespace")} that you cannot read.`}
       </p>
       {!schemas.data && <Pending query={schemas} />}
-      {schemas.data?.map(({ namespace: from, schema }) => (
+      {schemas.data?.map(({ namespace: from, text }) => (
         <section key={from} className="stack">
           <div className="row spread">
             <h2>
@@ -143,10 +153,10 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
             </h2>
             <SettingsLink path={from} tab="schema" label="Change the schema" />
           </div>
-          {schema === undefined ? (
+          {text === undefined ? (
             <p className="muted">It is stored where you cannot read it.</p>
           ) : (
-            <CodeBlock text={JSON.stringify(schema, null, 2)} />
+            <CodeBlock text={text} />
           )}
         </section>
       ))}

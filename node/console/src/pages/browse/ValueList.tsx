@@ -170,7 +170,7 @@ function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): Re
                 <Expiry at={value.expiresAt} />
                 {withheld && <WithheldLabel namespace={namespace} change={withheld} />}
               </span>
-              <span role="cell" className="muted small">
+              <span role="cell" className={value.origin === namespace && !hidden ? "muted small own" : "muted small"}>
                 {value.origin !== namespace ? (
                   <>
                     Inherited from <NamespaceLink path={value.origin} />
@@ -188,13 +188,12 @@ function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): Re
               </span>
               {mayEdit && (
                 <span role="cell">
-                  <Link
-                    className="icon-action"
-                    href={urls.edit(namespace, value.key)}
-                    title={value.origin === namespace ? "Edit this key" : "Override this key"}
-                  >
-                    <PencilIcon />
-                  </Link>
+                  {/* An inherited key may be final, which only its drawer finds out. */}
+                  {value.origin === namespace && (
+                    <Link className="icon-action" href={urls.edit(namespace, value.key)} title="Edit this key">
+                      <PencilIcon />
+                    </Link>
+                  )}
                 </span>
               )}
             </div>

@@ -4,11 +4,11 @@ import "../../styles/compare.css";
 import { Checkbox } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 
-import type { Submission } from "../../api/types";
 import { useRefusal } from "../../auth/login";
 import { Expiry } from "../../components/Expiry";
 import { FailureLabel } from "../../components/FailureLabel";
 import { GuardedButton, RefusalNote } from "../../components/GuardedButton";
+import { useOverlays } from "../../components/overlays";
 import { Label } from "../../components/page";
 import { Notice } from "../../components/states";
 import { KeyName } from "../../components/Visible";
@@ -22,7 +22,7 @@ import { type Difference, failureNote, type Pair } from "./pairs";
 
 export function Differences({ from, to, differences }: Pair & { differences: Difference[] }): ReactNode {
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
-  const [promotion, setPromotion] = useState<{ submission: Submission; note?: string }>();
+  const { showDialog } = useOverlays();
   const refusal = useRefusal(to, "editor");
   // Promoting copies values: it deletes nothing, and secrets are never read.
   const promotable = differences.filter((each) => each.source && !each.source.sensitive);
@@ -38,7 +38,10 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
       ...putOf(each.key, each.source ?? {}),
       expectedVersion: each.target?.origin === to ? each.target.version : 0,
     }));
-    setPromotion({ submission: { namespace: to, changes, reason: `Promote from ${from}` }, note: failureNote(chosen) });
+    const submission = { namespace: to, changes, reason: `Promote from ${from}` };
+    showDialog((close) => (
+      <PromoteValues from={from} submission={submission} note={failureNote(chosen)} onClose={close} />
+    ));
   };
   const select = (changes: Change[], isSelected: boolean): void => {
     const next = new Set(selected);
@@ -113,7 +116,6 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
           )
         }
       />
-      {promotion && <PromoteValues from={from} {...promotion} onClose={() => setPromotion(undefined)} />}
     </div>
   );
 }

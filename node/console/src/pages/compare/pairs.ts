@@ -29,12 +29,16 @@ export function pairDescendants(paths: string[], from: string, to: string): { pa
     paths
       .filter((path) => path !== root && isWithin(path, root))
       .map((path) => ({ path, otherRoot, missing: joinPath(otherRoot, path.slice(joinPath(root, "").length)) }));
-  const sources = below(from, to);
+  // Between an ancestor and its descendant, the rest of the ancestor's subtree is not expected on both sides.
+  const inner = isWithin(from, to) ? from : isWithin(to, from) ? to : undefined;
+  const sources = below(from, to).filter(
+    ({ path, missing }) => !inner || !(isWithin(path, inner) && isWithin(missing, inner)),
+  );
   return {
     pairs: sources
       .filter(({ missing }) => known.has(missing))
       .map(({ path, missing }) => ({ from: path, to: missing })),
-    unpaired: [...sources, ...below(to, from)].filter(({ missing }) => !known.has(missing)),
+    unpaired: inner ? [] : [...sources, ...below(to, from)].filter(({ missing }) => !known.has(missing)),
   };
 }
 

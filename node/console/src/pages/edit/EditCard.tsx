@@ -2,7 +2,7 @@ import { ActionIcon, Button, NativeSelect, Textarea } from "@mantine/core";
 import { XIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 
-import type { ConfigSet, Draft, EffectiveValue, RequestItem, Violation } from "../../api/types";
+import type { ConfigSet, Draft, EffectiveChange, EffectiveValue, RequestItem, Violation } from "../../api/types";
 import { jsonError } from "../../api/writes";
 import { Expiry } from "../../components/Expiry";
 import { CodeEditor } from "../../components/LazyEditor";
@@ -13,10 +13,11 @@ import { SchemaHint } from "../../components/SchemaHint";
 import { Notice, Violations } from "../../components/states";
 import { Time } from "../../components/Time";
 import { KeyText, Visible } from "../../components/Visible";
-import { type Edit, editOf, editOfDraft, type Format, incompleteness } from "../../edits";
+import { EffectiveSummary } from "../../diff/inherited";
+import { type Edit, editOf, editOfDraft, type Format, incompleteness, storedText } from "../../edits";
 import { shownKey } from "../../keys";
 import { contentOf, MASK, textOf } from "../../values";
-import { allowedChoices, type Choice, type Hint } from "./hints";
+import { allowedChoices, type Choice, type Hint, isLiteral } from "./hints";
 import { MergeNotice } from "./merging";
 import { DraftSummary } from "./OtherDrafts";
 
@@ -38,13 +39,15 @@ interface Props {
   hint?: Hint;
   configSet?: ConfigSet;
   violations: Violation[];
+  /** From the dry run, if the old or new value is inherited. */
+  effective?: EffectiveChange;
   autoFocus: boolean;
   onChange: (change: Partial<Edit>) => void;
   onDiscard: () => void;
 }
 
 export function EditCard(props: Props): ReactNode {
-  const { namespace, edit, live, draft, hint, configSet, violations, onChange } = props;
+  const { namespace, edit, live, draft, hint, configSet, violations, effective, onChange } = props;
   const { key, format, isDeleted } = edit;
   const ownVersion = live?.origin === namespace ? live.version : 0;
   // A saved deletion has no text, which would blank the key that is kept.
@@ -67,6 +70,7 @@ export function EditCard(props: Props): ReactNode {
             Edits start from the permanent value. Live value: <Expiry at={live.expiresAt} />
           </span>
         )}
+        {violations.length > 0 && <Label tone="danger">Invalid</Label>}
         {edit.isSecret && <Label tone="warning">Secret</Label>}
         {edit.draft && <Label>{edit.isSaved ? "Draft" : "Draft, edited"}</Label>}
         {configSet && <Label tone="info">ConfigSet {configSet.name}</Label>}
@@ -103,7 +107,24 @@ export function EditCard(props: Props): ReactNode {
       <div className="stack tight padded" data-edited-key={shownKey(key)}>
         <SchemaHint hint={hint} />
         <MergeNotice namespace={namespace} edit={edit} version={ownVersion} onChange={onChange} />
-        {isDeleted ? <p className="muted">The request deletes this key.</p> : <ValueInput {...props} />}
+        {!isDeleted ? (
+          <ValueInput {...props} />
+        ) : effective?.after && effective.after.namespace !== namespace ? (
+          <p>
+            <span className="muted">The request deletes this override, so the key is inherited again:</span>{" "}
+            <EffectiveSummary change={effective} />
+          </p>
+        ) : (
+          <p className="muted">The request deletes this key.</p>
+        )}
+        {!isDeleted && storedText(edit) !== edit.text && (
+          <p className="row muted small">
+            The newline at the end is not stored.
+            <Button size="compact-xs" variant="default" onClick={() => onChange({ isOneLine: false })}>
+              Keep the newline
+            </Button>
+          </p>
+        )}
         <div className="field-errors" role="status">
           {problem ? <Visible text={problem} /> : violations.length > 0 && <Violations violations={violations} />}
         </div>
@@ -137,7 +158,7 @@ export function EditCard(props: Props): ReactNode {
   );
 }
 
-function ValueInput({ edit, live, hint, violations, autoFocus, onChange }: Props): ReactNode {
+function ValueInput({ edit, live, permanent, hint, violations, autoFocus, onChange }: Props): ReactNode {
   const { key, format, text } = edit;
   const label = `Value of ${shownKey(key)}`;
   if (format === "binary")
@@ -171,8 +192,10 @@ function ValueInput({ edit, live, hint, violations, autoFocus, onChange }: Props
   }
   // A violation names the choices even of a schema that this login cannot read.
   const named = violations.find(({ pointer, choices }) => choices && pointer.lastIndexOf("/") === 0)?.choices;
-  if (hint?.choices && format !== "secretRef")
-    return <Choices edit={edit} choices={hint.choices} onChange={onChange} />;
+  // A choice such as "auto" is text, and must not turn the numbers that are chosen after it into text.
+  const prefersJson = format === "json" || (permanent !== undefined && permanent.type !== "string" && !isLiteral(text));
+  const choices = prefersJson ? hint?.jsonChoices : hint?.choices;
+  if (choices && format !== "secretRef") return <Choices edit={edit} choices={choices} onChange={onChange} />;
   const mayNeedJson = violations.some(({ keyword }) => keyword === "type") || live?.type !== "string";
   return (
     <>
@@ -192,7 +215,7 @@ function ValueInput({ edit, live, hint, violations, autoFocus, onChange }: Props
           </Button>
         </p>
       )}
-      {named && <Choices edit={edit} choices={allowedChoices(named, format === "json")} onChange={onChange} />}
+      {named && <Choices edit={edit} choices={allowedChoices(named, prefersJson)} onChange={onChange} />}
     </>
   );
 }
@@ -209,7 +232,7 @@ function Choices({ edit, choices, onChange }: Pick<Props, "edit" | "onChange"> &
       onChange={({ target: { value } }) =>
         onChange(
           /^".*"$/s.test(value)
-            ? { format: "text", text: JSON.parse(value) as string }
+            ? { format: "text", text: JSON.parse(value) as string, isOneLine: false }
             : { format: "json", text: value },
         )
       }

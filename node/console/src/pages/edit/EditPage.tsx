@@ -1,17 +1,27 @@
 import { Button, FileButton, TextInput } from "@mantine/core";
-import { useDebouncedValue, useWindowEvent } from "@mantine/hooks";
+import { useDebouncedValue } from "@mantine/hooks";
 import { LockIcon, PlusIcon, UploadIcon } from "@primer/octicons-react";
 import { type ReactNode, type SyntheticEvent, useEffect, useEffectEvent, useMemo, useRef, useState } from "react";
+import { flushSync } from "react-dom";
 
 import { ApiError, hasStatus } from "../../api/client";
 import { cachedDrafts } from "../../api/drafts";
 import { useConfigSets, useNamespaces, usePermanentValues, useValues } from "../../api/queries";
 import { useIsReread } from "../../api/reread";
-import type { ConfigSet, Draft, EffectiveValue, KeyChange, PublishRequest, Submission } from "../../api/types";
+import type {
+  ConfigSet,
+  Draft,
+  EffectiveValue,
+  KeyChange,
+  PublishRequest,
+  Submission,
+  Violation,
+} from "../../api/types";
 import { TYPING_PAUSE_MS, useDryRun } from "../../api/writes";
 import { useLogin, useRefusal } from "../../auth/login";
 import { configSetYaml } from "../../commands";
 import { CodeBlock } from "../../components/CodeBlock";
+import { useFileDrop, useHandedFile } from "../../components/fileDrop";
 import { FreezeNotice } from "../../components/FreezeNotice";
 import { RefusalNote } from "../../components/GuardedButton";
 import { onDemand } from "../../components/onDemand";
@@ -21,6 +31,7 @@ import { useHints } from "../../components/SchemaHint";
 import { ShowMore } from "../../components/ShowMore";
 import { Empty, ErrorAlert, Loading, Notice, Pending } from "../../components/states";
 import { secretKeys, SubmitForm } from "../../components/SubmitForm";
+import { Visible } from "../../components/Visible";
 import { ChangeList } from "../../diff/ChangeList";
 import { changesOf } from "../../diff/changes";
 import {
@@ -38,14 +49,24 @@ import {
   withEdits,
   withoutSent,
 } from "../../edits";
-import { keyMatches, keyOfPointer, keyParameter, looksLikePath, shownKey, shownKeys, storedKey } from "../../keys";
+import {
+  keyMatches,
+  keyOfPointer,
+  keyParameter,
+  looksLikePath,
+  pointerOf,
+  shownKey,
+  shownKeys,
+  storedKey,
+} from "../../keys";
 import { NO_TERMS, type Terms, termsOf } from "../../terms";
 import { count } from "../../text";
 import { setQuery, urls, useQueryParameters } from "../../urls";
 import { AmendNotice, useAmendLink } from "./amending";
 import { DiscardAll } from "./DiscardAll";
+import { DiscardedEdits } from "./DiscardedEdits";
 import { EditCard } from "./EditCard";
-import { type Hint, withKnownType } from "./hints";
+import type { Hint } from "./hints";
 import { KeyPicker } from "./KeyPicker";
 import { OtherDrafts } from "./OtherDrafts";
 import { useDraftWrites } from "./useDraftWrites";
@@ -53,6 +74,7 @@ import { useDraftWrites } from "./useDraftWrites";
 const ImportDialog = onDemand("import", async () => (await import("./ImportDialog")).ImportDialog);
 
 const FIRST_EDITS = 20;
+const MAX_NAMED_KEYS = 5;
 const MAX_SUGGESTIONS = 50;
 
 export function EditPage({ namespace }: { namespace: string }): ReactNode {
@@ -69,6 +91,9 @@ export function EditPage({ namespace }: { namespace: string }): ReactNode {
     useIsReread(state.drafts),
     useIsReread(namespaces),
   ].every(Boolean);
+  // The schemas are read again after each change of settings. Meanwhile the editor must stay, with what is typed in it.
+  const [hints, setHints] = useState<Map<string, Hint>>();
+  if (isCurrent && !schemas.isPending && schemas.hints !== hints) setHints(schemas.hints);
   const live = useMemo(() => new Map(values.data?.items.map((value) => [value.key, value])), [values.data]);
   const permanent = useMemo(
     () => new Map(permanentValues.data?.items.map((value) => [value.key, value])),
@@ -84,9 +109,9 @@ export function EditPage({ namespace }: { namespace: string }): ReactNode {
       </Empty>
     );
   }
-  if (!isCurrent || !state.isLoaded || schemas.isPending)
+  if (!state.isLoaded || !hints)
     return <Pending query={[values, permanentValues, namespaces].find(({ error }) => error) ?? state.drafts} />;
-  return <Editor namespace={namespace} live={live} permanent={permanent} hints={schemas.hints} state={state} />;
+  return <Editor namespace={namespace} live={live} permanent={permanent} hints={hints} state={state} />;
 }
 
 interface EditorProps {
@@ -110,10 +135,15 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
   const openRequests = useOpenRequests(namespace, amends);
   const configSets = useConfigSets(namespace, config.mode === "kubectl");
   const [focused, setFocused] = useState<string>();
-  const [file, setFile] = useState<File | null>(null);
+  // Another file may have the same name, so each gets a number.
+  const [imported, setImported] = useState<{ file: File; number: number }>();
+  const setFile = (file: File | null): void =>
+    setImported(file ? { file, number: (imported?.number ?? 0) + 1 } : undefined);
+  const [discarded, setDiscarded] = useState<Edit[]>([]);
   const [search, setSearch] = useState("");
   const [shown, setShown] = useState(FIRST_EDITS);
   const isDragging = useFileDrop(setFile);
+  useHandedFile(namespace, setFile);
 
   const submission = useMemo((): Submission | undefined => {
     const changes = edits.filter((edit) => !incompleteness(edit)).map(changeOf);
@@ -122,7 +152,8 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
   const [settled] = useDebouncedValue(submission, TYPING_PAUSE_MS);
   const dryRun = useDryRun(settled);
   const preview = useMemo(() => dryRun.data && changesOf(dryRun.data), [dryRun.data]);
-  const violations = (submission && dryRun.error instanceof ApiError && dryRun.error.problem.violations) || [];
+  const violations = violationsByKey(submission && dryRun.error);
+  const effective = new Map(dryRun.data?.review?.effective?.map((change) => [change.key, change]));
 
   const isSecret = (key: string): boolean =>
     live.get(key)?.sensitive === true || permanent.get(key)?.sensitive === true || hints.get(key)?.isSecret === true;
@@ -145,8 +176,7 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
   // A masked field that replaces the editor in use must get the focus, though.
   const keepFocus = ({ target }: SyntheticEvent): void =>
     setFocused((target as HTMLElement).closest<HTMLElement>("[data-edited-key]")?.dataset.editedKey);
-  const addImported = (parsed: KeyChange[], isTyped: boolean): void => {
-    const changes = isTyped ? parsed : parsed.map((it) => withKnownType(it, hints.get(it.key), live.get(it.key)?.type));
+  const addImported = (changes: KeyChange[]): void => {
     const added = changes.map((each) => ({ ...editOfChange(each, versionOf(each.key)), isSecret: isSecret(each.key) }));
     if (!confirmReplacing(edits, added)) return;
     update((current) => withEdits(current, added));
@@ -158,17 +188,28 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
     const added = chosen.map((draft) => editOfDraft(draft, live.get(draft.key)));
     update((current) => withEdits(current, added));
   };
-  const leaveOut = (key: string): void =>
+  const discard = (edit: Edit): void => {
+    const { key } = edit;
     update((current) => ({
       ...current,
-      edits: current.edits.filter((edit) => edit.key !== key),
+      edits: current.edits.filter((each) => each.key !== key),
       leftOut: drafts.has(key) ? [...(current.leftOut ?? []), key] : current.leftOut,
     }));
+    // A saved edit is listed among the other drafts.
+    if (!edit.isSaved) setDiscarded([edit, ...discarded.filter((each) => each.key !== key)]);
+  };
+  const restore = (edit: Edit): void => {
+    if (!confirmReplacing(edits, [edit])) return;
+    update((current) => withEdits(current, [edit]));
+    setDiscarded(discarded.filter((each) => each !== edit));
+    setFocused(shownKey(edit.key));
+  };
   const ownDrafts = edits
     .flatMap(({ key }) => drafts.get(key) ?? [])
     .filter(({ updatedBy, submittedIn }) => updatedBy === me.principal && !submittedIn);
   const discardAll = (): void => {
     remove.mutate(ownDrafts);
+    setDiscarded([]);
     update(({ leftOut }) => ({ ...NOTHING_UNSENT, leftOut }));
   };
   const clearSubmitted = ({ changes = [] }: Submission, request: PublishRequest): void => {
@@ -196,7 +237,20 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
   useEffect(() => maskSecrets(refusedSecrets(dryRun.error)), [dryRun.error]);
 
   const isPreview = parameters.get("tab") === "preview";
-  const matching = edits.filter(({ key }) => keyMatches(key, search));
+  const matching = edits.length > FIRST_EDITS ? edits.filter(({ key }) => keyMatches(key, search)) : edits;
+  // An invalid edit is shown wherever it is in the list, and stays while it is being fixed.
+  const cards = matching.filter(({ key }, at) => at < shown || violations.has(key) || focused === shownKey(key));
+  const invalid = edits.filter(({ key }) => violations.has(key));
+  const jumpTo = (key: string): void => {
+    // This moves its card to the top.
+    flushSync(() => {
+      setQuery({ tab: null });
+      add(key);
+    });
+    const card = document.querySelector("[data-edited-key]");
+    card?.scrollIntoView({ block: "center" });
+    card?.querySelector<HTMLElement>("[role=textbox], textarea, select")?.focus();
+  };
   const unfinished = edits.filter(incompleteness).map(({ key }) => key);
   const unsaved = edits.filter(({ isSaved }) => !isSaved);
   const savable = unsaved.filter((edit) => !incompleteness(edit));
@@ -283,8 +337,9 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
           ) : (
             <>
               <AddKey known={[...new Set([...live.keys(), ...hints.keys()])]} onAdd={add} onFile={setFile} />
+              <DiscardedEdits edits={discarded} onRestore={restore} />
               {edits.length > FIRST_EDITS && <SearchInput label="Filter edits" value={search} onChange={setSearch} />}
-              {(edits.length > FIRST_EDITS ? matching : edits).slice(0, shown).map((edit) => (
+              {cards.map((edit) => (
                 <EditCard
                   key={edit.key}
                   namespace={namespace}
@@ -295,12 +350,13 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
                   openRequests={openRequests.get(edit.key)}
                   hint={hints.get(edit.key)}
                   configSet={configSets.find(({ keys }) => keys.includes(edit.key))}
-                  violations={violations.filter(({ pointer }) => keyOfPointer(pointer) === edit.key)}
+                  violations={violations.get(edit.key) ?? []}
+                  effective={effective.get(edit.key)}
                   autoFocus={focused === shownKey(edit.key)}
                   onChange={(change) =>
                     setEdits((all) => all.map((it) => (it.key === edit.key ? patched(it, change) : it)))
                   }
-                  onDiscard={() => leaveOut(edit.key)}
+                  onDiscard={() => discard(edit)}
                 />
               ))}
               <ShowMore shown={shown} total={matching.length} noun="key" step={50} onChange={setShown} />
@@ -333,14 +389,25 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
             prepare={prepare}
             onSubmitted={clearSubmitted}
           />
-          {unfinished.length > 0 && <p className="muted small">Finish first: {shownKeys(unfinished.slice(0, 5))}</p>}
+          {invalid.length > 0 && edits.length > 1 && (
+            <div className="row">
+              {invalid.slice(0, MAX_NAMED_KEYS).map(({ key }) => (
+                <Button key={key} size="compact-xs" variant="default" maw="100%" onClick={() => jumpTo(key)}>
+                  <Visible text={`Fix ${shownKey(key)}`} />
+                </Button>
+              ))}
+            </div>
+          )}
+          {unfinished.length > 0 && (
+            <p className="muted small">Finish first: {shownKeys(unfinished.slice(0, MAX_NAMED_KEYS))}</p>
+          )}
         </aside>
       </div>
-      {file && (
+      {imported && (
         <ImportDialog
-          key={file.name}
+          key={imported.number}
           namespace={namespace}
-          file={file}
+          file={imported.file}
           onImport={addImported}
           onClose={() => setFile(null)}
         />
@@ -349,34 +416,20 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
   );
 }
 
-function refusedSecrets(error: unknown): Set<string> {
-  return new Set(error instanceof ApiError ? error.problem.secretKeys : []);
+function violationsByKey(error: unknown): Map<string, Violation[]> {
+  const byKey = new Map<string, Violation[]>();
+  const { violations = [], warnings = [] } = error instanceof ApiError ? error.problem : {};
+  // A namespace can refuse warnings.
+  const denied = warnings.map(({ key, code, message }) => ({ pointer: pointerOf(key), keyword: code, message }));
+  for (const violation of [...violations, ...denied]) {
+    const key = keyOfPointer(violation.pointer);
+    if (key) byKey.set(key, [...(byKey.get(key) ?? []), violation]);
+  }
+  return byKey;
 }
 
-/** Takes a file dropped anywhere in the window. True while one is held over it. */
-function useFileDrop(onFile: (file: File) => void): boolean {
-  const [isDragging, setDragging] = useState(false);
-  useWindowEvent("dragover", (event) => {
-    if (!event.dataTransfer?.types.includes("Files")) return;
-    event.preventDefault();
-    setDragging(true);
-  });
-  useWindowEvent("dragleave", (event) => setDragging(event.relatedTarget !== null && isDragging));
-  const drop = (event: DragEvent): void => {
-    const file = event.dataTransfer?.files[0];
-    setDragging(false);
-    if (!file) return;
-    event.preventDefault();
-    // An editor would also paste the file's text.
-    event.stopPropagation();
-    onFile(file);
-  };
-  const onDrop = useEffectEvent(drop);
-  useEffect(() => {
-    addEventListener("drop", onDrop, true);
-    return () => removeEventListener("drop", onDrop, true);
-  }, []);
-  return isDragging;
+function refusedSecrets(error: unknown): Set<string> {
+  return new Set(error instanceof ApiError ? error.problem.secretKeys : []);
 }
 
 interface AddKeyProps {

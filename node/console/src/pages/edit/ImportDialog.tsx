@@ -27,8 +27,6 @@ const ARRAYS = [
   { value: "brackets", label: "One key each: list[0]" },
   { value: "index", label: "One key each: list.0" },
 ];
-/** Formats that tell 50 from "50". */
-const TYPED_FORMATS = ["json", "yaml", "toml"];
 /** Formats that usually have comments. The node reports those of JSON itself. */
 const COMMENTED_FORMATS = ["dotenv", "properties", "yaml", "toml", "ini"];
 const TONES: Record<string, "danger" | "warning" | undefined> = { error: "danger", warning: "warning" };
@@ -37,11 +35,11 @@ const MAX_NAMED_KEYS = 30;
 interface Props {
   namespace: string;
   file: File;
-  onImport: (changes: KeyChange[], isTyped: boolean) => void;
+  onImport: (changes: KeyChange[]) => void;
   onClose: () => void;
 }
 
-/** The node parses the file, and says which option settles whatever is ambiguous. */
+/** The node parses the file, gives each value its type, and says which option settles whatever is ambiguous. */
 export function ImportDialog({ namespace, file, onImport, onClose }: Props): ReactNode {
   const [options, setOptions] = useState<Record<string, string>>({});
   const set = (name: string, value: string): void => setOptions({ ...options, [name]: value });
@@ -146,7 +144,6 @@ export function ImportDialog({ namespace, file, onImport, onClose }: Props): Rea
           onClick={() =>
             onImport(
               changes.map(({ value, ...rest }) => (value === undefined ? rest : { ...rest, json: formatJson(value) })),
-              TYPED_FORMATS.includes(query.data?.format ?? ""),
             )
           }
         >

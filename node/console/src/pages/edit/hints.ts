@@ -1,10 +1,9 @@
 // What schemas say about a key, to describe it and to offer the right input. Only the node validates.
-import type { KeyChange } from "../../api/types";
 import { jsonError } from "../../api/writes";
 import { storedKey } from "../../keys";
 import { pointerTokens } from "../../paths";
 import { capitalized } from "../../text";
-import { contentOf, isObject, summaryOf, typeName } from "../../values";
+import { isObject, summaryOf } from "../../values";
 
 export interface Choice {
   /** The value as JSON text. */
@@ -21,6 +20,8 @@ export interface Hint {
   isSecret?: boolean;
   isSecretRef?: boolean;
   choices?: Choice[];
+  /** The choices for a key that is not text, where the schema allows both `2` and `"2"`. */
+  jsonChoices?: Choice[];
 }
 
 type Schema = Record<string, unknown>;
@@ -39,10 +40,15 @@ function included(schema: unknown, root: unknown, found = new Set<Schema>()): Sc
   return [...found];
 }
 
+/** Whether `text` is the JSON of a number, a boolean or null. */
+export function isLiteral(text: string): boolean {
+  return !jsonError(text) && !/^\s*["[{]/.test(text);
+}
+
 /** The keys of `x-confman-allowed-values` are strings, or the JSON text of other values. */
 export function allowedChoices(allowed: Record<string, unknown>, isJson: boolean): Choice[] {
   return Object.entries(allowed).map(([name, meaning]) => ({
-    json: isJson ? name : JSON.stringify(name),
+    json: isJson && isLiteral(name) ? name : JSON.stringify(name),
     label: typeof meaning === "string" && meaning ? `${name}: ${meaning}` : name,
   }));
 }
@@ -60,15 +66,13 @@ function choicesOf(schema: Schema, isJson: boolean): Choice[] | undefined {
 
 /** Every schema applies, so the tightest bound counts. */
 function rangeOf(schemas: Schema[], minimum: string, maximum: string, unit = ""): string | undefined {
-  const numbers = (keyword: string): number[] =>
-    schemas.map((each) => each[keyword]).filter((value) => typeof value === "number");
+  // A larger bound was rounded when the schema was parsed.
+  const isExact = (value: unknown): value is number =>
+    typeof value === "number" && Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+  const numbers = (keyword: string): number[] => schemas.map((each) => each[keyword]).filter(isExact);
   const exclusive = (keyword: string, bound: string): number[] =>
     // In JSON Schema draft 4, `exclusiveMinimum` and `exclusiveMaximum` are booleans that modify the ordinary bound.
-    unit
-      ? []
-      : schemas
-          .map((each) => (each[keyword] === true ? each[bound] : each[keyword]))
-          .filter((value) => typeof value === "number");
+    unit ? [] : schemas.map((each) => (each[keyword] === true ? each[bound] : each[keyword])).filter(isExact);
   const [above, below] = [exclusive("exclusiveMinimum", minimum), exclusive("exclusiveMaximum", maximum)];
   const [low, high] = [Math.max(...numbers(minimum), ...above), Math.min(...numbers(maximum), ...below)];
   const parts = [
@@ -115,7 +119,9 @@ export function hintsOf(roots: unknown[]): Map<string, Hint> {
     const lists = schemas.flatMap(({ enum: listed }) =>
       Array.isArray(listed) ? [listed.map((it) => JSON.stringify(it))] : [],
     );
-    const choices = choicesOf(schema, isJson)?.filter(({ json }) => lists.every((list) => list.includes(json)));
+    const allowed = (asJson: boolean): Choice[] | undefined =>
+      choicesOf(schema, asJson)?.filter(({ json }) => lists.every((list) => list.includes(json)));
+    const choices = allowed(isJson);
     return {
       description: typeof schema.description === "string" ? schema.description : undefined,
       rules: rulesOf(schemas, schema, choices),
@@ -123,16 +129,8 @@ export function hintsOf(roots: unknown[]): Map<string, Hint> {
       isSecret: schema["x-confman-encrypted"] === true || schema["x-confman-sensitive"] === true,
       isSecretRef: schema["x-confman-secret-ref"] === true,
       choices,
+      jsonChoices: schema.type === "string" ? choices : allowed(true),
     };
   };
   return new Map([...byKey].map(([key, schemas]) => [key, hint(schemas)]));
-}
-
-/** For files that have only text: a value becomes JSON if the schema needs that, or if it has the live value's type. */
-export function withKnownType(change: KeyChange, hint: Hint | undefined, liveType: string | undefined): KeyChange {
-  const { text, ...rest } = change;
-  if (text == null) return change;
-  if (hint?.isSecretRef) return { ...rest, secretRef: text };
-  const type = jsonError(text) ? "string" : typeName(contentOf({ value: JSON.parse(text) }));
-  return type !== "string" && (hint?.isJson || type === liveType) ? { ...rest, json: text } : change;
 }

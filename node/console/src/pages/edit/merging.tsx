@@ -24,9 +24,12 @@ export function mergeable(edit: Edit): KeyChange {
 export function patchOf({ key }: Edit, result: Merge): Partial<Edit> {
   const { outcome, liveVersion: expectedVersion, value, changedBy: by, request, conflicts = [] } = result;
   if (outcome === "Current") return { expectedVersion };
-  const { format, text } = editOf(key, { value }, expectedVersion);
+  // Binary values and secret references are never merged, so such a result is the live value.
+  const [live] = result.diff.entries;
+  const type = live?.afterBinary ? "binary" : live?.afterSecretRef ? "secret-ref" : undefined;
+  const { format, text, isOneLine } = editOf(key, { value, type }, expectedVersion);
   const replaced = format === "json" ? conflicts : [];
-  return { format, text, expectedVersion, merged: { by, request, replaced } };
+  return { format, text, isOneLine, expectedVersion, merged: { by, request, replaced } };
 }
 
 function Origin({ by, request }: { by?: string | null; request?: string | null }): ReactNode {

@@ -1,5 +1,4 @@
 import { Button, Modal } from "@mantine/core";
-import { useDisclosure } from "@mantine/hooks";
 import type { ReactNode } from "react";
 
 import { useTargetDescription } from "../../api/erasures";
@@ -7,6 +6,7 @@ import { useNamespace } from "../../api/queries";
 import type { ErasureTarget } from "../../api/types";
 import { useIsAdmin } from "../../auth/login";
 import { onDemand } from "../../components/onDemand";
+import { useOverlays } from "../../components/overlays";
 import { Visible } from "../../components/Visible";
 
 const EraseForm = onDemand("erase", async () => (await import("./EraseForm")).EraseForm);
@@ -22,23 +22,17 @@ interface Props {
 /** Nothing unless this login is an admin of `namespace`. */
 export function EraseButton({ size = "xs", ...props }: Props): ReactNode {
   const title = `Erase ${useTargetDescription(props.target)}`;
-  const [isOpen, { open, close }] = useDisclosure();
+  const { showDialog } = useOverlays();
   if (!useIsAdmin(useNamespace(props.namespace))) return null;
   const { kind } = props.target;
+  const dialog = (close: () => void): ReactNode => (
+    <Modal opened onClose={close} size={720} title={<Visible text={title} />} classNames={{ title: "wraps" }}>
+      <EraseForm {...props} onClose={close} />
+    </Modal>
+  );
   return (
-    <>
-      <Button variant="default" size={size} flex="none" aria-label={title} onClick={open}>
-        {kind === "values" || kind === "reason" ? `Erase the ${kind}` : "Erase"}
-      </Button>
-      <Modal
-        opened={isOpen}
-        onClose={close}
-        size={720}
-        title={<Visible text={title} />}
-        classNames={{ title: "wraps" }}
-      >
-        <EraseForm {...props} onClose={close} />
-      </Modal>
-    </>
+    <Button variant="default" size={size} flex="none" aria-label={title} onClick={() => showDialog(dialog)}>
+      {kind === "values" || kind === "reason" ? `Erase the ${kind}` : "Erase"}
+    </Button>
   );
 }

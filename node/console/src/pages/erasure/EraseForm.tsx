@@ -48,8 +48,8 @@ export function EraseForm({ namespace, target, keys = [], onClose }: Props): Rea
     <div className="stack">
       <p>
         This removes every copy in <Name text={erasure.namespace} /> and below it,{" "}
-        {governsAlone ? "at once and without review" : "once another admin there approves"}. It cannot be undone. Who
-        changed what, and when, stays.
+        {governsAlone ? "at once and without review" : "once the admins that its request names have approved"}. It
+        cannot be undone. Who changed what, and when, stays.
       </p>
       {keys.length > 1 && (
         <NativeSelect

@@ -1,4 +1,4 @@
-import { NativeSelect } from "@mantine/core";
+import { Button, NativeSelect } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { CheckIcon, InboxIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
@@ -13,7 +13,7 @@ import { DeliveryLabel, deliveryOf } from "../../components/DeliveryLabel";
 import { Expiry } from "../../components/Expiry";
 import { Label, NamespaceLink, NamespaceSelect, SearchInput, TabLinks } from "../../components/page";
 import { Principal } from "../../components/Principal";
-import { displayState, isOpen, lookOf, STATES } from "../../components/RequestState";
+import { approvalCount, displayState, isOpen, lookOf, STATES } from "../../components/RequestState";
 import { Empty, ErrorAlert, LoadMore, Pending } from "../../components/states";
 import { Moment, Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
@@ -60,7 +60,14 @@ export function Inbox(): ReactNode {
 
   return (
     <div className="stack">
-      <h2>Inbox</h2>
+      <div className="row spread">
+        <h2>Inbox</h2>
+        {view === "" && toReview && toReview.length > 1 && (
+          <Button component={Link} variant="default" size="xs" href={urls.review({ namespace, q })}>
+            Review together
+          </Button>
+        )}
+      </div>
       <SearchInput
         label="Search by reason, key, author or ID"
         value={search}
@@ -139,7 +146,7 @@ export function Inbox(): ReactNode {
  * An outdated request waits only for its author. An approved standby change waits for nobody, unless a rule now needs
  * another approval.
  */
-function needsDecision(request: RequestItem): boolean {
+export function needsDecision(request: RequestItem): boolean {
   const { approvals, outdated } = request;
   if (outdated) return false;
   const lacksApprovals = approvals != null && (approvals.counted < approvals.needed || approvals.unmetRules > 0);
@@ -183,8 +190,11 @@ function RequestRow({ request }: { request: RequestItem }): ReactNode {
       <div className="row end">
         {isPublishable && request.requiredApprovals > 0 && (
           <span className="muted small">
-            {approvals?.counted ?? request.approvers.length} of {approvals?.needed ?? request.requiredApprovals}{" "}
-            approvals
+            {approvalCount(
+              approvals?.counted ?? request.approvers.length,
+              approvals?.needed ?? request.requiredApprovals,
+              Boolean(approvals?.unmetRules),
+            )}
             {approvals && approvals.unmetRules > 0 && `, ${count(approvals.unmetRules, "rule")} unmet`}
           </span>
         )}

@@ -16,6 +16,7 @@ import { ActionButton } from "../actions/ActionButton";
 import { isWayBack } from "../actions/words";
 import { useReadableRequest, ValuesOf } from "../request/RequestValues";
 import { type Change, idOf } from "../rollout/changes";
+import { SkipNotice } from "../rollout/SkipNotice";
 import { useUndoneDeploy, useWrite, WriteValues } from "../rollout/writes";
 
 /** The nodes list automatic undos apart, with the kind `failure`. */
@@ -95,6 +96,7 @@ function Item({ item }: { item: NowItem }): ReactNode {
           {kind === "switch" ? <Visible text={message} /> : <Message text={capitalized(message)} />}
         </p>
       )}
+      {(kind === "rollout" || kind === "promotion") && <RequestedSkip namespace={namespace} />}
       <div className="row spread">
         <div className="row muted small">
           {request && (
@@ -132,6 +134,11 @@ function useListedWrite({ kind, namespace, request, keys, action }: NowItem): Ch
       : !change.requestId && (change.state === "Failed") === (kind === "failure") && change.keys.join() === keys.join(),
   );
   return isWrite && fitting.length === 1 ? fitting[0] : undefined;
+}
+
+function RequestedSkip({ namespace }: { namespace: string }): ReactNode {
+  const rollout = useRollout(namespace).data;
+  return rollout && <SkipNotice rollout={rollout} />;
 }
 
 /** For a change without a readable request, only its rollout lists the way back. */

@@ -10,9 +10,11 @@ import { count } from "../../text";
 const MAX_LISTED = 5;
 const REFRESH_MS = 30_000;
 
-/** Who reads the namespaces that an open request would change. */
-export function AffectedReaders({ request: { id, namespace } }: { request: PublishRequest }): ReactNode {
-  const params = { path: { path: namespaceTarget(namespace) }, query: { request: id } };
+/** Who reads the namespaces that an open request would change or delete. */
+export function AffectedReaders({ request }: { request: PublishRequest }): ReactNode {
+  const { id, namespace, deletesSubtree } = request;
+  const query = deletesSubtree ? { descendants: "true" } : { request: id };
+  const params = { path: { path: namespaceTarget(namespace) }, query };
   const { data, error } = useQuery({
     queryKey: ["readers", namespace, id],
     refetchInterval: REFRESH_MS,
@@ -31,7 +33,7 @@ export function AffectedReaders({ request: { id, namespace } }: { request: Publi
       ) : (
         <>
           <p>
-            This change reaches {data.truncated && "at least "}
+            {deletesSubtree ? "This deletion cuts off" : "This change reaches"} {data.truncated && "at least "}
             <strong>{count(data.count, "reader")}</strong>.
           </p>
           <ul className="plain">

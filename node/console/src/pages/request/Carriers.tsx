@@ -5,7 +5,7 @@ import { RequestLink } from "../../components/RequestLink";
 import { Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
 import { ActionButton } from "../actions/ActionButton";
-import { wordsOf } from "../actions/words";
+import { labelOf } from "../actions/words";
 
 /** The later changes that keep values of a request when it is aborted or undone. */
 export function Carriers({ request }: { request: PublishRequest }): ReactNode {
@@ -23,7 +23,7 @@ export function Carriers({ request }: { request: PublishRequest }): ReactNode {
                 <ActionButton
                   action={action}
                   request={action.request}
-                  label={`${wordsOf(action).label} in ${action.namespace}`}
+                  label={`${labelOf(action)} in ${action.namespace}`}
                   isOnlyWay
                 />
               )}

@@ -1,5 +1,5 @@
 import { Button } from "@mantine/core";
-import { type ReactNode, useMemo, useReducer, useState } from "react";
+import { type ReactNode, useMemo } from "react";
 import { Link } from "wouter";
 import { useHistoryState } from "wouter/use-browser-location";
 
@@ -21,7 +21,7 @@ import { Empty, ErrorAlert, Notice, Pending } from "../../components/states";
 import { Moment, Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
 import { changesOf } from "../../diff/changes";
-import { CutContext } from "../../diff/cut";
+import { CutContext, useCuts } from "../../diff/cut";
 import { EffectiveChanges } from "../../diff/inherited";
 import { isOnStandby, pendingEnd } from "../../terms";
 import { count, shortDigest, splitLinks } from "../../text";
@@ -33,6 +33,7 @@ import { RequestRollout } from "../rollout/RolloutPanel";
 import { Activate, ActiveUntil, Failure, Unreached } from "../standby/Activation";
 import { AffectedReaders } from "./AffectedReaders";
 import { Carriers } from "./Carriers";
+import { useDecided } from "./decision";
 import { FollowUp } from "./FollowUp";
 import { GovernanceDiff } from "./GovernanceDiff";
 import { Outdated } from "./Outdated";
@@ -41,6 +42,7 @@ import { RequestDiff } from "./RequestDiff";
 import { Reviewers } from "./Reviewers";
 import { ReviewForm } from "./ReviewForm";
 import { ChangesSince, LaterRevision } from "./Revisions";
+import { SubtreeReview } from "./SubtreeReview";
 import { TermsPanel } from "./TermsPanel";
 import { Timeline } from "./Timeline";
 
@@ -51,6 +53,14 @@ const MAX_HEADING = 72;
 
 export function RequestPage({ id }: { id: string }): ReactNode {
   const query = useRequest(id);
+  const decided = useDecided(id);
+  if (hasStatus(query.error, 404) && decided?.id === id && decided.state === "Published") {
+    return (
+      <Notice tone="success" title="The request is published">
+        <p>That has ended your role in its namespace, so you can no longer read it.</p>
+      </Notice>
+    );
+  }
   if (hasStatus(query.error, 400, 404)) {
     return (
       <Empty title="Request not found">
@@ -74,9 +84,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
   const isUnreadable = useIsUnreadable(namespace);
   useWorkflowPolling(isUnreadable && isOpen(state));
   const changes = useMemo(() => changesOf(request), [request]);
-  const [cuts, addCuts] = useReducer((sum: number, by: number) => sum + by, 0);
-  const [showsAll, setShowsAll] = useState(false);
-  const cutContext = useMemo(() => ({ add: addCuts, showsAll }), [showsAll]);
+  const cuts = useCuts();
   const comments = useComments(id, hasRevisions(request)).data?.length ?? 0;
   const revisions = useRevisions(request).data?.revisions.map((revision) => revision.id) ?? [];
   const owner = object ?? governance?.settings?.claim;
@@ -148,9 +156,11 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
           <PullRequests request={request} />
           {!recoversAdmins && <TermsPanel request={request} />}
           <ChangesSince request={request} />
-          <CutContext value={cutContext}>
+          <CutContext value={cuts.context}>
             {erases ? (
               <ErasureReview request={request} />
+            ) : review?.subtree ? (
+              <SubtreeReview subtree={review.subtree} />
             ) : governance ? (
               <>
                 <EffectiveChanges changes={review?.effective ?? []} />
@@ -170,10 +180,10 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
               <Activate standby={request} />
             </section>
           )}
-          <ReviewForm request={request} isCut={cuts > 0} onShowAll={showsAll ? undefined : () => setShowsAll(true)} />
+          <ReviewForm request={request} isCut={cuts.isCut} onShowAll={cuts.showAll} />
           {!recoversAdmins && <Reviewers request={request} />}
           {review?.impact && <Impact namespace={namespace} impact={review.impact} />}
-          {isOpen(state) && review?.impact && !review.outdated && !isUnreadable && (
+          {isOpen(state) && (review?.impact ?? review?.subtree) && !review.outdated && !isUnreadable && (
             <AffectedReaders request={request} />
           )}
           <section className="side-section">

@@ -20,12 +20,7 @@ function sideOf(content: Content | undefined, namespace: string): ActivityKey["b
   return { ...origin, omitted: "secret", erased: content.kind === "erased" };
 }
 
-interface Direction {
-  /** Shows what taking the request back does: from its values to the earlier ones. */
-  isReversed?: boolean;
-}
-
-export function RequestValues({ request, isReversed }: Direction & { request: PublishRequest }): ReactNode {
+export function RequestValues({ request }: { request: PublishRequest }): ReactNode {
   const { namespace } = request;
   const changes = useMemo(() => changesOf(request), [request]);
   // Only the full diff reads the old values that the request leaves out.
@@ -33,7 +28,7 @@ export function RequestValues({ request, isReversed }: Direction & { request: Pu
     return (
       <details>
         <summary>{count(changes.length, "changed key")}</summary>
-        <ChangeList changes={changes} heading={isReversed ? "The change as it was published" : "Values"} />
+        <ChangeList changes={changes} heading="Values" />
       </details>
     );
   }
@@ -43,8 +38,7 @@ export function RequestValues({ request, isReversed }: Direction & { request: Pu
     after: sideOf(after, effective?.after?.namespace ?? namespace),
     replaced: false,
   }));
-  const shown = isReversed ? keys.map((each) => ({ ...each, before: each.after, after: each.before })) : keys;
-  return <ChangedKeys namespace={namespace} keys={shown} />;
+  return <ChangedKeys namespace={namespace} keys={keys} />;
 }
 
 /** Undefined while it loads, without an ID, and if this login cannot read it. */
@@ -53,13 +47,9 @@ export function useReadableRequest(id: string | null | undefined): PublishReques
 }
 
 /** Shows only `keys` for a change without a readable request. */
-export function ValuesOf({
-  id,
-  keys,
-  isReversed,
-}: Direction & { id: string | null | undefined; keys: string[] }): ReactNode {
+export function ValuesOf({ id, keys }: { id: string | null | undefined; keys: string[] }): ReactNode {
   const request = useReadableRequest(id);
-  if (request && request.operation !== "Govern") return <RequestValues request={request} isReversed={isReversed} />;
+  if (request && request.operation !== "Govern") return <RequestValues request={request} />;
   return (
     <div className="row wraps">
       {keys.map((key) => (

@@ -7,17 +7,27 @@ import { useAddComment } from "../../api/comments";
 import { useNamespace } from "../../api/queries";
 import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
 import { useLogin } from "../../auth/login";
+import { rolloutNote } from "../../components/consequences";
 import { isOpen } from "../../components/RequestState";
 import { ErrorAlert, Notice } from "../../components/states";
-import { isOnStandby } from "../../terms";
+import { CutNotice } from "../../diff/CutNotice";
+import { isOnStandby, isPositive } from "../../terms";
 import { count } from "../../text";
 import { isUnreviewed } from "../../unreviewed";
-import { useUnsentComment } from "./comments";
+import { CommentAdded, useUnsentComment } from "./comments";
 import { refusalFor, Refused, useDecision } from "./decision";
-import { WithdrawStandby } from "./WithdrawStandby";
+import { CloseStandby } from "./CloseStandby";
 
 /** A click that was aimed at Approve must not land on Publish. */
 const BUTTON_CHANGE_MS = 1000;
+
+const DONE: Record<ReviewAction, string> = {
+  approve: "approved",
+  publish: "published",
+  reject: "rejected",
+  withdraw: "withdrawn",
+  undo: "undone",
+};
 
 interface Props {
   request: PublishRequest;
@@ -29,7 +39,6 @@ interface Props {
 export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   const { config, me } = useLogin();
   const { review, recoversAdmins } = request;
-  const effective = useNamespace(request.namespace)?.effective;
   const [comment, setComment] = useUnsentComment(request.id);
   const addComment = useAddComment(request.id, () => setComment(""));
   const decision = useDecision(request, comment, () => setComment(""));
@@ -38,7 +47,10 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   const needsApproval = review?.approvalsMissing || review?.ownApproval?.wouldCount;
   const main = request.state === "Approved" && !needsApproval ? "publish" : "approve";
   const [settled] = useDebouncedValue(main, BUTTON_CHANGE_MS);
-  if (!isOpen(request.state)) return <ErrorAlert error={decision.error} />;
+  if (!isOpen(request.state)) {
+    if (!decision.isSuccess) return <ErrorAlert error={decision.error} />;
+    return <Notice tone="success">You have {DONE[decision.variables]} this request.</Notice>;
+  }
 
   const refusalOf = (action: ReviewAction): Refusal | undefined => refusalFor(request, action, config.mode);
   const isAuthor =
@@ -49,7 +61,8 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   const refusal = refusalOf(main);
   const own = main === "approve" ? review?.ownApproval : undefined;
   const isRepeated = own?.given === true && !own.wouldCount;
-  const [canReject, canWithdraw] = [!refusalOf("reject"), !refusalOf("withdraw")];
+  const withdrawal = refusalOf("withdraw");
+  const [canReject, canWithdraw] = [!refusalOf("reject"), !withdrawal];
   const canDecide = !refusal || canReject || canWithdraw;
   const sendComment = (): void => {
     if (comment.trim() && !addComment.isPending) addComment.mutate({ comment: comment.trim() });
@@ -65,16 +78,8 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
       <h2>{heading}</h2>
       {isAuthor && !review?.outdated && <p className="muted">You contributed to this change, so others review it.</p>}
       {refusal && hasMain && <Refused request={request} action={main} refusal={refusal} />}
-      {isCut && !refusal && (
-        <Notice tone="warning" title="Part of the diff is not shown">
-          <p>Your review also covers the keys and lines that you have not loaded or have filtered out.</p>
-          {onShowAll && (
-            <Button size="xs" variant="default" onClick={onShowAll}>
-              Load the whole diff
-            </Button>
-          )}
-        </Notice>
-      )}
+      {withdrawal?.code === "kubernetesLogin" && <Refused request={request} action="withdraw" refusal={withdrawal} />}
+      {isCut && !refusal && <CutNotice onShowAll={onShowAll} />}
       {own && (own.given || review?.approvalsCounted.includes(me.principal)) && (
         <Notice tone="success">You have approved {own.given ? "this" : "its pull request"}.</Notice>
       )}
@@ -93,6 +98,7 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
       />
       <ErrorAlert error={decision.error} />
       <ErrorAlert error={addComment.error} />
+      {addComment.isSuccess && comment === "" && <CommentAdded />}
       <div className="row fill">
         {hasMain && (
           <Button
@@ -103,14 +109,23 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
             {main === "publish" ? "Publish" : "Approve"}
           </Button>
         )}
-        {canReject && (
+        {canReject && isOnStandby(request) && (
+          <CloseStandby
+            request={request}
+            label="Reject"
+            disabled={decision.isPending || comment.trim() === ""}
+            onConfirm={() => decision.mutate("reject")}
+          />
+        )}
+        {canReject && !isOnStandby(request) && (
           <Button variant="default" className="danger" {...button("reject", comment.trim() === "")}>
             Reject
           </Button>
         )}
         {canWithdraw && isOnStandby(request) && (
-          <WithdrawStandby
+          <CloseStandby
             request={request}
+            label="Withdraw"
             disabled={decision.isPending}
             onConfirm={() => decision.mutate("withdraw")}
           />
@@ -138,22 +153,27 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
       {main === "approve" && request.standby && (
         <p className="muted small">Approval publishes nothing. It lets any one reviewer activate this later.</p>
       )}
-      {main === "approve" &&
-        !request.standby &&
-        request.operation !== "Govern" &&
-        !review?.outdated &&
-        effective &&
-        effective.workflow.publish !== "manual" && (
-          <p className="muted small">
-            The change goes live with the last required approval
-            {request.publishAt && ", not before its publish time"}
-            {(effective.freeze ?? review?.waiting?.reason === "Frozen") &&
-              (request.urgent
-                ? ", during the freeze if its requester and approvers could lift that"
-                : ", once the freeze has ended")}
-            .
-          </p>
-        )}
+      {!request.standby && request.operation !== "Govern" && !review?.outdated && <Outlook request={request} />}
     </section>
   );
+}
+
+/** When an open request is published, how it reaches applications, and whether it can be undone. */
+function Outlook({ request }: { request: PublishRequest }): ReactNode {
+  const { namespace, state, review, undoWindow, expiresAfter } = request;
+  const workflow = useNamespace(namespace)?.effective?.workflow;
+  const freeze = request.urgent ? "the freeze (unless its requester and approvers could lift that)" : "the freeze";
+  const awaited = [
+    review?.waiting && (review.waiting.reason === "Frozen" ? freeze : "its publish time"),
+    workflow?.publish === "manual" && "someone to publish it",
+  ].filter(Boolean);
+  const publication =
+    awaited.length > 0
+      ? `${state === "Approved" ? "The" : "Once approved, the"} change waits for ${awaited.join(" and ")}.`
+      : workflow && state !== "Approved" && "The last required approval publishes the change.";
+  const undo =
+    !isPositive(undoWindow) &&
+    !expiresAfter &&
+    "It has no undo window, so it cannot be undone, only reverted or rolled back.";
+  return <p className="muted small">{[publication, rolloutNote(request), undo].filter(Boolean).join(" ")}</p>;
 }

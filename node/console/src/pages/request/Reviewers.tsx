@@ -1,16 +1,47 @@
+import { Button } from "@mantine/core";
 import { CheckIcon, DotFillIcon } from "@primer/octicons-react";
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 
 import { useIsUnreadable } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
 import { useLogin } from "../../auth/login";
 import { Principal } from "../../components/Principal";
-import { isOpen } from "../../components/RequestState";
-import { count } from "../../text";
+import { approvalCount, isOpen } from "../../components/RequestState";
+import { Notice } from "../../components/states";
 import { isUnreviewed } from "../../unreviewed";
-import { Dismiss } from "./Dismiss";
+import { DismissDialog } from "./Dismiss";
 
+/** Owns the dialog, which would otherwise vanish with its row when the request changes. */
 export function Reviewers({ request }: { request: PublishRequest }): ReactNode {
+  const [dismissal, setDismissal] = useState<{ approver: string; isDone: boolean }>();
+  const isStillDismissed = dismissal?.isDone && !request.approvers.includes(dismissal.approver);
+  return (
+    <>
+      <ReviewerList request={request} onDismiss={(approver) => setDismissal({ approver, isDone: false })} />
+      {isStillDismissed && (
+        <Notice tone="success">
+          You have dismissed the approval of <Principal name={dismissal.approver} />.
+        </Notice>
+      )}
+      {dismissal?.isDone === false && (
+        <DismissDialog
+          id={request.id}
+          approver={dismissal.approver}
+          onCancel={() => setDismissal(undefined)}
+          onDismissed={() => setDismissal({ ...dismissal, isDone: true })}
+        />
+      )}
+    </>
+  );
+}
+
+function ReviewerList({
+  request,
+  onDismiss,
+}: {
+  request: PublishRequest;
+  onDismiss: (name: string) => void;
+}): ReactNode {
   const { me } = useLogin();
   const isUnreadable = useIsUnreadable(request.namespace);
   const current = isOpen(request.state) ? request.review : undefined;
@@ -39,25 +70,33 @@ export function Reviewers({ request }: { request: PublishRequest }): ReactNode {
   const awaited = [...new Set(machineRules.flatMap(({ subjects }) => subjects))].filter(
     (name) => !machines.includes(name) && !dismissed.includes(name),
   );
-  const hasUnmetRules = Boolean(current?.unmetRules?.length) || Boolean(current?.nativeApprovalsMissing);
   const isReviewer = !isUnreadable && !current?.refusals?.reject;
   // Approvals in pull requests have no step, and cannot be dismissed here.
   const dismiss = (name: string): ReactNode =>
     current &&
     (isReviewer || name === me.principal) &&
     request.steps.some(({ kind, actor, dismissedAt }) => kind === "Approved" && actor === name && !dismissedAt) && (
-      <Dismiss id={request.id} approver={name} />
+      <Button
+        size="compact-xs"
+        flex="none"
+        variant="default"
+        aria-label={`Dismiss the approval of ${name}`}
+        onClick={() => onDismiss(name)}
+      >
+        Dismiss
+      </Button>
     );
   const isVerified = request.pullRequests?.state === "Verified";
   // `requiredApprovals` is the number that it would have needed without pull requests.
-  const needed = current?.approvalsNeeded ?? (isVerified ? undefined : request.requiredApprovals);
+  const needed = current?.approvalsNeeded ?? (isVerified ? 0 : request.requiredApprovals);
+  const missing = current?.approvalsMissing ?? 0;
   return (
     <section className="side-section" aria-label="Reviewers">
       <h2>
         Reviewers{" "}
         <span className="push">
-          {!needed ? count(approved.length, "approval") : `${approved.length} of ${needed} approvals`}
-          {hasUnmetRules && ", rules unmet"}
+          {approvalCount(approved.length, needed, missing > 0)}
+          {missing > Math.max(needed - approved.length, 0) && `, needs ${missing} more`}
         </span>
       </h2>
       <ul className="plain">
@@ -109,9 +148,6 @@ export function Reviewers({ request }: { request: PublishRequest }): ReactNode {
             </li>
           ))}
       </ul>
-      {request.state === "PendingReview" && isApprovable && eligible.length === 0 && !hasUnmetRules && (
-        <p className="muted small">Nobody else can approve. An admin must grant someone the role.</p>
-      )}
     </section>
   );
 }

@@ -75,7 +75,8 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
           const { icon: Picture, tone } =
             kind === "Commented" ? COMMENT_LOOK : lookOf(kind === "Submitted" ? "PendingReview" : kind);
           return (
-            <li key={index}>
+            // An entry that arrives late must not hand an open Erase dialog to its neighbour.
+            <li key={JSON.stringify(target ?? kind)}>
               <span
                 className="bullet"
                 data-tone={Boolean(dismissedAt) || (kind === "Approved" && requestId !== id) ? "neutral" : tone}

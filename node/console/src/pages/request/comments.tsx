@@ -1,5 +1,5 @@
 import { Button, Textarea } from "@mantine/core";
-import { type ReactNode, useSyncExternalStore } from "react";
+import { type ReactNode, useEffect, useRef, useSyncExternalStore } from "react";
 
 import { useAddComment } from "../../api/comments";
 import type { Comment } from "../../api/types";
@@ -31,6 +31,14 @@ export function useUnsentComment(id: string, key = ""): [string, (text: string) 
   return [useSyncExternalStore(subscribe, read), change];
 }
 
+export function CommentAdded(): ReactNode {
+  return (
+    <p className="muted small" role="status">
+      Your comment is in the timeline.
+    </p>
+  );
+}
+
 interface FormProps {
   id: string;
   /** The key that the comment is about. */
@@ -44,6 +52,9 @@ export function CommentForm({ id, name, onClose }: FormProps): ReactNode {
     setText("");
     onClose?.();
   });
+  // Typing goes on at the end of an unsent comment, and not at its start.
+  const field = useRef<HTMLTextAreaElement>(null);
+  useEffect(() => field.current?.setSelectionRange(field.current.value.length, field.current.value.length), []);
   const send = (): void => {
     if (text.trim() && !add.isPending) add.mutate({ comment: text.trim(), key: name });
   };
@@ -54,7 +65,9 @@ export function CommentForm({ id, name, onClose }: FormProps): ReactNode {
         placeholder="Ask a question or reply. Comments cannot be edited, so keep secrets out."
         rows={2}
         resize="vertical"
-        autoFocus={onClose !== undefined}
+        // A comment that was being typed for a review moves here when the request closes.
+        autoFocus={onClose !== undefined || text !== ""}
+        ref={field}
         readOnly={add.isPending}
         value={text}
         onChange={(event) => setText(event.target.value)}
@@ -64,6 +77,7 @@ export function CommentForm({ id, name, onClose }: FormProps): ReactNode {
         }}
       />
       <ErrorAlert error={add.error} />
+      {add.isSuccess && text === "" && <CommentAdded />}
       <div className="row">
         <Button size="xs" disabled={text.trim() === ""} loading={add.isPending} onClick={send}>
           Comment

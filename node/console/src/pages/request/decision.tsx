@@ -1,5 +1,5 @@
 // Sends a decision on a request, and says why the node would refuse it.
-import type { UseMutationResult } from "@tanstack/react-query";
+import { type UseMutationResult, useMutationState } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 
 import { useSingleMutation } from "../../api/mutation";
@@ -7,7 +7,7 @@ import { refreshAfterDecision } from "../../api/queries";
 import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
 import { decide } from "../../api/writes";
 import type { Config } from "../../auth/session";
-import { curlReview, kubectlReview } from "../../commands";
+import { kubectlEditSpec, kubectlReview } from "../../commands";
 import { CodeBlock } from "../../components/CodeBlock";
 import { Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
@@ -18,12 +18,19 @@ export function useDecision(
   request: PublishRequest,
   comment: string,
   onSuccess: () => void,
-): UseMutationResult<void, Error, ReviewAction> {
+): UseMutationResult<PublishRequest, Error, ReviewAction> {
   return useSingleMutation({
+    mutationKey: ["decision", request.id],
     mutationFn: (action: ReviewAction) => decide(request, action, comment),
     onSuccess,
     onSettled: refreshAfterDecision,
   });
+}
+
+/** The request as the node returned it for this tab's last decision on it. */
+export function useDecided(id: string): PublishRequest | undefined {
+  const filters = { mutationKey: ["decision", id], status: "success" } as const;
+  return useMutationState({ filters, select: ({ state }) => state.data as PublishRequest }).at(-1);
 }
 
 export function refusalFor(request: PublishRequest, action: ReviewAction, mode: Config["mode"]): Refusal | undefined {
@@ -48,7 +55,7 @@ export function Refused(props: { request: PublishRequest; action: ReviewAction; 
   if (refusal.code === "frozen") return null;
   if (refusal.code === "outdated") return <p className="muted">An outdated request cannot be approved or published.</p>;
   // It is so for everyone, and the message says what cannot be done.
-  const title = ["undoUnavailable", "unknownContent"].includes(refusal.code)
+  const title = ["undoUnavailable", "unknownContent", "kubernetesLogin"].includes(refusal.code)
     ? undefined
     : `This login cannot ${action}`;
   const kubectl = refusal.code === "channelClosed" ? kubectlReview(request, action) : undefined;
@@ -65,7 +72,7 @@ export function Refused(props: { request: PublishRequest; action: ReviewAction; 
           </p>
         </>
       )}
-      {refusal.code === "kubernetesLogin" && <CodeBlock text={curlReview(request, action)} />}
+      {refusal.code === "kubernetesLogin" && <CodeBlock text={kubectlEditSpec(request)} />}
     </Notice>
   );
 }

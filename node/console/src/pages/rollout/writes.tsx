@@ -46,22 +46,21 @@ export function ChangeName({ change }: { change: Change }): ReactNode {
 }
 
 /** Shows only the keys of an entry that stands for several changes. */
-export function ChangeValues({ change, isReversed }: { change: Change; isReversed?: boolean }): ReactNode {
+export function ChangeValues({ change }: { change: Change }): ReactNode {
   const { requestId, firstIndex, keys } = change;
   const write = useWrite(change);
   if (firstIndex != null) return <ValuesOf id={undefined} keys={keys} />;
-  if (write) return <WriteValues write={write} keys={keys} isReversed={isReversed} />;
-  return <ValuesOf id={requestId} keys={keys} isReversed={isReversed} />;
+  if (write) return <WriteValues write={write} keys={keys} />;
+  return <ValuesOf id={requestId} keys={keys} />;
 }
 
 interface ValuesProps {
   write: Write;
   /** Shown until the values are known. */
   keys: string[];
-  isReversed?: boolean;
 }
 
-export function WriteValues({ write: { namespace, index, time }, keys, isReversed }: ValuesProps): ReactNode {
+export function WriteValues({ write: { namespace, index, time }, keys }: ValuesProps): ReactNode {
   const { data } = useQuery({
     queryKey: ["values", namespace, "write", index],
     queryFn: () => {
@@ -74,6 +73,5 @@ export function WriteValues({ write: { namespace, index, time }, keys, isReverse
   const changed = data?.items.find((item) => item.index === index)?.keys;
   // A page may end within a change, and part of a diff must not pass for all of it.
   if (!changed || data.pagination.nextCursor) return <ValuesOf id={undefined} keys={keys} />;
-  const shown = isReversed ? changed.map((each) => ({ ...each, before: each.after, after: each.before })) : changed;
-  return <ChangedKeys namespace={namespace} keys={shown} />;
+  return <ChangedKeys namespace={namespace} keys={changed} />;
 }

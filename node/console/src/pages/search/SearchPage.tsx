@@ -6,16 +6,19 @@ import { Fragment, type ReactNode } from "react";
 import { Link } from "wouter";
 
 import { api, dataOf, fresh } from "../../api/client";
-import { usePages } from "../../api/queries";
+import { type Pages, useNamespaces, usePages } from "../../api/queries";
+import type { Schemas } from "../../api/types";
 import { TYPING_PAUSE_MS } from "../../api/writes";
 import { DataTable, NamespaceLink, NamespaceSelect, PageHeader, SearchInput } from "../../components/page";
 import { Empty, LoadMore, Pending } from "../../components/states";
 import { Time } from "../../components/Time";
 import { InOrder } from "../../components/Visible";
-import { shownKey } from "../../keys";
-import { namespaceTarget } from "../../paths";
+import { keyMatches, looksLikePath, shownKey } from "../../keys";
+import { isWithin, joinPath, namespaceTarget } from "../../paths";
 import { count } from "../../text";
 import { setQuery, urls, useQueryParameters } from "../../urls";
+
+type Match = Schemas["SearchMatch"];
 
 const SCOPE_HINT = "Search covers the live values that you can read. Secrets match only by their key.";
 
@@ -49,21 +52,55 @@ export function SearchPage(): ReactNode {
   );
 }
 
-function Results({ namespace: scope, query }: { namespace: string; query: string }): ReactNode {
-  const pages = usePages(["values", scope, "search", query], (cursor) => {
+function useMatches(scope: string, query: string): Pages<Match> {
+  return usePages(["values", scope, "search", query], (cursor) => {
     const params = { path: { path: namespaceTarget(scope) }, query: { ...fresh(), q: query, cursor } };
     return dataOf(api.GET("/api/v1/search/{path}", { params }));
   });
-  if (!pages.data) return <Pending query={pages} />;
-  if (pages.data.length === 0 && !pages.hasNextPage) return <Empty title="No key or value matches">{SCOPE_HINT}</Empty>;
+}
+
+/** Reads `query` as a full path: the deepest of `namespaces` that it starts with, and a part of a key. */
+function splitPath(query: string, namespaces: string[]): { namespace: string; key: string } | undefined {
+  if (!looksLikePath(query)) return undefined;
+  const [namespace] = namespaces.filter((path) => isWithin(query, path)).sort((a, b) => b.length - a.length);
+  return namespace ? { namespace, key: query.slice(joinPath(namespace, "").length) } : undefined;
+}
+
+function rowId({ namespace, key }: Match): string {
+  return `${namespace} ${key}`;
+}
+
+function Results({ namespace: scope, query }: { namespace: string; query: string }): ReactNode {
+  const readable = useNamespaces().data?.flatMap(({ path }) => (isWithin(path, scope) ? path : [])) ?? [];
+  const path = splitPath(query, readable);
+  const pages = useMatches(scope, query);
+  // Without a key in a path, this is the same query as above.
+  const byPath = useMatches(path?.key ? path.namespace : scope, path?.key || query);
+  if (!pages.data || !byPath.data) return <Pending query={pages.data ? byPath : pages} />;
+
+  const atPath = byPath.data.filter(
+    ({ namespace, inheritedBy, key }) =>
+      path?.key && (inheritedBy ?? namespace) === path.namespace && keyMatches(key, path.key),
+  );
+  const shown = new Set(atPath.map(rowId));
+  const matches = [...atPath, ...pages.data.filter((match) => !shown.has(rowId(match)))];
+  const namespaceNote = path?.key === "" && (
+    <p>
+      <NamespaceLink path={path.namespace} /> is a namespace.
+    </p>
+  );
+  if (matches.length === 0 && !pages.hasNextPage) {
+    return <Empty title="No key or value matches">{namespaceNote || SCOPE_HINT}</Empty>;
+  }
   return (
     <>
+      {namespaceNote}
       <p className="muted" role="status">
-        {count(pages.data.length, "result")}
+        {count(matches.length, "result")}
         {pages.hasNextPage && " so far"}
       </p>
       <DataTable label="Results" head={["Key", "Value", "Namespace", "Changed"]}>
-        {pages.data.map(({ namespace, inheritedBy, key, excerpt, sensitive, publishedAt, stillServed }) => (
+        {matches.map(({ namespace, inheritedBy, key, excerpt, sensitive, publishedAt, stillServed }) => (
           <tr key={`${namespace} ${key}`}>
             <td className="wide">
               <Link className="key" href={urls.browse(inheritedBy ?? namespace, { key })} data-item>

@@ -1,23 +1,24 @@
-import { Button, Modal, Textarea, TextInput } from "@mantine/core";
+import { Button, Modal, TextInput } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
 import { type ReactNode, useState } from "react";
 import { Link } from "wouter";
 
-import { useSingleMutation } from "../../api/mutation";
-import { refreshAfterDecision, useRequest } from "../../api/queries";
+import { useRequest } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
-import { activate } from "../../api/writes";
+import { TYPING_PAUSE_MS } from "../../api/writes";
 import { useLogin, useRefusal } from "../../auth/login";
 import { Warnings } from "../../components/consequences";
-import { DialogFooter } from "../../components/DialogFooter";
+import { useOverlays } from "../../components/overlays";
 import { Principal } from "../../components/Principal";
-import { ErrorAlert, Notice, Pending } from "../../components/states";
+import { ErrorAlert, Notice } from "../../components/states";
 import { Moment } from "../../components/Time";
 import { Name, Visible } from "../../components/Visible";
 import { shownKeys } from "../../keys";
 import { pendingEnd } from "../../terms";
 import { capitalized } from "../../text";
 import { urls } from "../../urls";
-import { RequestValues } from "../request/RequestValues";
+import { ActionForm } from "../actions/ActionForm";
+import { EndForm } from "../actions/OfferedAction";
 
 interface Props {
   standby: Pick<PublishRequest, "id" | "namespace" | "temporary">;
@@ -30,11 +31,15 @@ function activationLabel({ temporary }: Props["standby"]): "Activate" | "Extend"
 /** The node judges each attempt, so a reported failure does not disable the button. */
 export function Activate({ standby }: Props): ReactNode {
   const { me } = useLogin();
-  const [isConfirming, setConfirming] = useState(false);
+  const { showDialog } = useOverlays();
   const lacksRole = useRefusal(standby.namespace, "publisher") !== undefined;
   return (
     <div className="row">
-      <Button className="go" disabled={lacksRole || !me.person} onClick={() => setConfirming(true)}>
+      <Button
+        className="go"
+        disabled={lacksRole || !me.person}
+        onClick={() => showDialog((close) => <ActivateDialog standby={standby} onClose={close} />)}
+      >
         {activationLabel(standby)}
       </Button>
       {(lacksRole || !me.person) && (
@@ -42,7 +47,6 @@ export function Activate({ standby }: Props): ReactNode {
           {lacksRole ? `This takes a reviewer of ${standby.namespace}.` : "Only people can activate."}
         </span>
       )}
-      {isConfirming && <Confirmation standby={standby} isEnd={false} onClose={() => setConfirming(false)} />}
     </div>
   );
 }
@@ -86,7 +90,7 @@ function LastActivation({ standby, id }: Props & { id: string }): ReactNode {
 }
 
 function Active({ standby, last }: Props & { last?: PublishRequest }): ReactNode {
-  const [isConfirming, setConfirming] = useState(false);
+  const { showDialog } = useOverlays();
   const lacksRole = useRefusal(standby.namespace, "publisher") !== undefined;
   const end = last && pendingEnd(last);
   if (!standby.temporary?.isActive) return null;
@@ -103,90 +107,69 @@ function Active({ standby, last }: Props & { last?: PublishRequest }): ReactNode
         ) : (
           <strong>Active through an earlier activation</strong>
         )}
-        <Button variant="default" className="danger" disabled={lacksRole} onClick={() => setConfirming(true)}>
+        <Button
+          variant="default"
+          className="danger"
+          disabled={lacksRole}
+          onClick={() => showDialog((close) => <EndDialog standby={standby} onClose={close} />)}
+        >
           End now
         </Button>
       </div>
       <Failure text={last?.temporary?.failure} />
-      {isConfirming && <Confirmation standby={standby} isEnd onClose={() => setConfirming(false)} />}
     </>
   );
 }
 
-function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onClose: () => void }): ReactNode {
+interface DialogProps extends Props {
+  onClose: () => void;
+}
+
+function ActivateDialog({ standby, onClose }: DialogProps): ReactNode {
   const { id, namespace, temporary } = standby;
-  const query = useRequest(id);
-  const [label] = useState(activationLabel(standby));
+  const request = useRequest(id).data;
+  const label = activationLabel(request ?? standby);
   const longest = temporary?.duration ?? "";
   const [duration, setDuration] = useState(longest);
-  const [comment, setComment] = useState("");
-  const send = useSingleMutation({
-    mutationFn: () =>
-      activate(id, { ...(isEnd ? { end: true } : { for: duration.trim() }), comment: comment.trim() || undefined }),
-    onSuccess: onClose,
-    onSettled: refreshAfterDecision,
-  });
+  const [settled] = useDebouncedValue(duration, TYPING_PAUSE_MS);
+  const [reason, setReason] = useState("");
   return (
-    <Modal
-      opened
-      size={640}
-      onClose={onClose}
-      title={<Visible text={`${isEnd ? "End" : label} ${temporary?.standby ?? id}?`} />}
-    >
-      <form
-        className="stack"
-        onSubmit={(event) => {
-          event.preventDefault();
-          send.mutate();
-        }}
+    <Modal opened size={640} onClose={onClose} title={<Visible text={`${label} ${temporary?.standby ?? id}?`} />}>
+      <ActionForm
+        action={{ kind: "activate", namespace, id, duration: settled.trim() || longest }}
+        isBehind={settled !== duration || duration.trim() === ""}
+        label={label}
+        tone="go"
+        reason={reason}
+        onReasonChange={setReason}
+        onCancel={onClose}
+        onDone={onClose}
       >
-        {!isEnd && label === "Extend" ? (
-          <p>
-            It is active in <Name text={namespace} /> already. The duration counts from now, and never shortens it.
-          </p>
-        ) : (
-          <p>
-            This {isEnd ? "restores the previous" : "publishes these"} values in <Name text={namespace} /> at once.
-            Nobody else is needed.
-          </p>
+        {() => (
+          <>
+            {label === "Extend" && <p>It is active already. The duration counts from now, and never shortens it.</p>}
+            <Warnings warnings={request?.warnings} />
+            {request && <Unreached request={request} />}
+            <TextInput
+              label="Duration"
+              description={`At most ${longest}. It then ends by itself.`}
+              autoComplete="off"
+              value={duration}
+              onChange={(event) => setDuration(event.target.value)}
+            />
+          </>
         )}
-        {!isEnd &&
-          (query.data ? (
-            <>
-              <RequestValues request={query.data} />
-              <Warnings warnings={query.data.warnings?.filter(({ code }) => code === "FailedBefore")} />
-              <Unreached request={query.data} />
-            </>
-          ) : (
-            <Pending query={query} />
-          ))}
-        {!isEnd && (
-          <TextInput
-            label="Duration"
-            description={`At most ${longest}. The previous values then return.`}
-            autoComplete="off"
-            value={duration}
-            onChange={(event) => setDuration(event.target.value)}
-          />
-        )}
-        <Textarea
-          label="Comment"
-          placeholder="Optional, for the audit log"
-          rows={3}
-          data-autofocus
-          value={comment}
-          onChange={(event) => setComment(event.target.value)}
-        />
-        <ErrorAlert error={send.error} />
-        <DialogFooter
-          tone={isEnd ? "danger" : "go"}
-          disabled={duration.trim() === ""}
-          loading={send.isPending}
-          onCancel={onClose}
-        >
-          {isEnd ? "End now" : label}
-        </DialogFooter>
-      </form>
+      </ActionForm>
+    </Modal>
+  );
+}
+
+function EndDialog({ standby, onClose }: DialogProps): ReactNode {
+  const [reason, setReason] = useState("");
+  const title = `End ${standby.temporary?.standby ?? standby.id}?`;
+  return (
+    <Modal opened size={640} onClose={onClose} title={<Visible text={title} />}>
+      <EndForm standby={standby} reason={reason} onReasonChange={setReason} onClose={onClose} />
     </Modal>
   );
 }

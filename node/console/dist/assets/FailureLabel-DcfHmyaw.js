@@ -1,1 +1,0 @@
-import{Br as e,It as t,Yi as n,hr as r}from"./index-pAUnIkQO.js";var i=n();function a({failure:n}){if(!n)return null;let a=n.rollout?`Failed in ${n.rollout}`:`Failed`;return n.requestId?i.jsx(e,{className:`label`,"data-tone":`danger`,href:r.request(n.requestId),children:a}):i.jsx(t,{tone:`danger`,children:a})}export{a as t};
