@@ -9,7 +9,7 @@ WORKDIR /source
 COPY . .
 ENV CARGO_TARGET_DIR=/target
 # This also runs nodes on the loopback address, to train the PGO profile.
-RUN e2e/scripts/release build confman-operator
+RUN e2e/release/release build confman-operator
 # One root filesystem for each binary, with the same files as e2e/kube/local/image.go writes.
 RUN set -eu; for binary in confman-node confman-operator; do \
         rootfs=/rootfs/$binary; \

@@ -1,5 +1,5 @@
 //! Short chaos runs: clusters of real nodes must keep their guarantees under faults. Longer runs: `make chaos`,
-//! `make power-cuts`.
+//! `make suite NAME=power-cuts`.
 
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};

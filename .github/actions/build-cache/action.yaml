@@ -13,12 +13,12 @@ outputs:
 runs:
   using: composite
   steps:
-    # The marker target/checkout is left out, so e2e/scripts/prepare treats the cache as another checkout's build.
+    # The marker target/checkout is left out, so e2e/build/prepare treats the cache as another checkout's build.
     - id: cache
       shell: bash
       env:
         HASH: >-
-          ${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml', '.ci/run', 'e2e/scripts/rocksdb', 'e2e/scripts/tool',
+          ${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml', '.ci/run', 'e2e/build/rocksdb', 'e2e/build/tool',
           'e2e/kube/**/go.sum', 'e2e/kube/local/build.go', 'node/console/package-lock.json') }}
       run: |
         cat >>"$GITHUB_OUTPUT" <<END
@@ -42,7 +42,7 @@ runs:
     # A fresh checkout compiles the workspace's own crates again in any case.
     - if: inputs.mode == 'save'
       shell: bash
-      # From Rust 1.97, --target-dir demands a CACHEDIR.TAG, which is missing because e2e/scripts/prepare creates the folder.
+      # From Rust 1.97, --target-dir demands a CACHEDIR.TAG, which is missing because e2e/build/prepare creates the folder.
       run: CARGO_TARGET_DIR=~/.cache/confman/target cargo clean --workspace --locked
     - if: inputs.mode == 'save'
       uses: actions/cache/save@v5

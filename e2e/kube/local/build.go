@@ -156,7 +156,7 @@ func (b built) compile(sources string, held *os.File) error {
 	}
 	// A running cluster keeps the program that it started with: the new one gets the name only when it is whole.
 	fresh := filepath.Join(b.folder(), "."+b.name+".new")
-	command := exec.Command(filepath.Join(sources, "../scripts/go"), "build", "-modfile", versions, "-ldflags", flags, "-o", fresh, b.target)
+	command := exec.Command(filepath.Join(sources, "../build/go"), "build", "-modfile", versions, "-ldflags", flags, "-o", fresh, b.target)
 	command.Dir = filepath.Join(sources, b.module)
 	command.Stdout, command.Stderr = os.Stdout, os.Stderr
 	// The compiler goes on when this call is killed. Until then nobody else may write the same file.

@@ -9,6 +9,7 @@ use tokio::process::Command;
 use super::fault::FaultKind;
 use super::oracle::ViolationKind;
 use super::run::{Plan, run};
+use crate::harness::repository_root;
 
 /// A patch of `e2e/mutations`, and the violation that it causes.
 struct Mutation {
@@ -53,12 +54,12 @@ const MUTATIONS: [Mutation; 5] = [
     },
 ];
 
-/// Runs `e2e/scripts/mutations` for the mutations that chaos must catch. It builds its own binaries, so the path is ignored.
+/// Runs `e2e/suites/mutations` for the mutations that chaos must catch. It builds its own binaries, so the path is ignored.
 ///
 /// # Errors
 /// If a mutation is not caught.
 pub async fn run_all_mutations(_: &Path, seed: u64) -> anyhow::Result<()> {
-    let mut script = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/mutations"));
+    let mut script = Command::new(repository_root().join("e2e/suites/mutations"));
     script.arg("run").args(MUTATIONS.map(|mutation| mutation.name));
     let status = script.env("SEED", seed.to_string()).status().await;
     let status = status.context("run the mutations")?;

@@ -81,7 +81,7 @@ fn check_prerequisites() -> anyhow::Result<()> {
     for (program, package) in REQUIRED_BINARIES {
         anyhow::ensure!(
             is_installed(program),
-            "{program} is missing: install the Debian package {package} (e2e/scripts/prepare does it for root)"
+            "{program} is missing: install the Debian package {package} (e2e/build/prepare does it for root)"
         );
     }
     let status = std::fs::read_to_string("/proc/self/status").context("read the rights of this process")?;

@@ -1,4 +1,4 @@
-//! Runs the Helm CLI, in the version that `e2e/scripts/helm` pins.
+//! Runs the Helm CLI, in the version that `e2e/build/helm` pins.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -44,7 +44,7 @@ impl Helm {
     }
 
     pub fn run_silently(&self, arguments: &[&str]) -> anyhow::Result<String> {
-        let mut command = Command::new(repository_root().join("e2e/scripts/helm"));
+        let mut command = Command::new(repository_root().join("e2e/build/helm"));
         command
             .args(arguments)
             .stdin(Stdio::null())
@@ -52,7 +52,7 @@ impl Helm {
         if let Some(kubeconfig) = &self.kubeconfig {
             command.env("KUBECONFIG", kubeconfig);
         }
-        let output = command.output().context("run e2e/scripts/helm")?;
+        let output = command.output().context("run e2e/build/helm")?;
         anyhow::ensure!(
             output.status.success(),
             "helm {}: {}",

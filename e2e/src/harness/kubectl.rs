@@ -212,12 +212,12 @@ fn stdout_or_error(output: &Output) -> anyhow::Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
+/// Leaves the `=` of an argument such as `--as=bob` outside the quotes, as a user would.
 pub(crate) fn shell_quote(argument: &str) -> String {
-    let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_=./:,@".contains(letter);
-    if !argument.is_empty() && argument.chars().all(plain) {
-        argument.to_owned()
-    } else {
-        format!("'{}'", argument.replace('\'', r"'\''"))
+    let quote = |word: &str| shlex::try_quote(word).as_deref().unwrap_or("''").to_owned();
+    match argument.split_once('=') {
+        Some((name, value)) if quote(name) == name => format!("{name}={}", quote(value)),
+        _ => quote(argument),
     }
 }
 

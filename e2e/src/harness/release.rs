@@ -63,8 +63,8 @@ impl Release {
     }
 }
 
-/// The directory that `e2e/scripts/released` printed, from `CONFMAN_RELEASED`.
+/// The directory that `e2e/suites/released` printed, from `CONFMAN_RELEASED`.
 pub fn released_binaries() -> anyhow::Result<PathBuf> {
     let directory = std::env::var_os("CONFMAN_RELEASED").map(PathBuf::from);
-    directory.context("set CONFMAN_RELEASED to the output of `e2e/scripts/released VERSION`")
+    directory.context("set CONFMAN_RELEASED to the output of `e2e/suites/released VERSION`")
 }

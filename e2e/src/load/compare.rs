@@ -121,6 +121,22 @@ impl Findings {
     ) -> anyhow::Result<()> {
         let idle_kib = max_memory_kib(target.processes, |memory| memory.now_kib);
         fill(load, load.keys, target).await?;
+
+        // The peak is compared with etcd's, so it is read before the loads that etcd does not get.
+        let has_http2 = tasks.iter().any(|task| matches!(task, Task::OverHttp2(..)));
+        let is_like_etcd = |task: &Task| !has_http2 || matches!(task, Task::OverHttp2(..));
+        let (like_etcd, others): (Vec<Task>, Vec<Task>) = tasks.iter().copied().partition(is_like_etcd);
+        self.run_confman_tasks(load, &like_etcd, target).await?;
+        self.record_memory(report::CONFMAN, idle_kib, target.processes);
+        self.run_confman_tasks(load, &others, target).await
+    }
+
+    async fn run_confman_tasks(
+        &mut self,
+        load: &LoadOptions,
+        tasks: &[Task],
+        target: &Target<'_>,
+    ) -> anyhow::Result<()> {
         for task in tasks.iter().copied() {
             match task {
                 Task::Each(operation, name, default_clients) => {
@@ -149,7 +165,6 @@ impl Findings {
                 }
             }
         }
-        self.record_memory(report::CONFMAN, idle_kib, target.processes);
         Ok(())
     }
 

@@ -97,7 +97,7 @@ impl LocalEtcd {
     }
 }
 
-/// Path of the etcd binary that `make etcd` builds from `e2e/etcd`.
+/// Path of the etcd binary that `make etcd` builds from `e2e/bench/etcd`.
 pub(crate) fn default_binary() -> PathBuf {
     let home = std::env::var_os("HOME").map_or_default(PathBuf::from);
     home.join(".cache/confman/etcd/etcd")

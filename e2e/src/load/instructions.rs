@@ -1,7 +1,7 @@
-//! Counts the instructions that one node executes for each operation, with callgrind. Unlike times, the counts hardly
+//! Counts one node's instructions and allocations for each operation, with callgrind. Unlike times, the counts hardly
 //! depend on the machine's other work. They cover all of the node's threads, but not the kernel.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -32,6 +32,17 @@ const TIMEOUT: Duration = Duration::from_mins(20);
 /// Counting is off at first, so that the node starts within the usual timeouts.
 const LAUNCH: &str = "exec valgrind --tool=callgrind --trace-children=yes --instr-atstart=no \
                       --callgrind-out-file=\"${0%/*}/callgrind.out\"";
+/// The functions through which Rust code allocates, as opposed to growing an allocation. They are mimalloc's, in C, so
+/// LTO does not inline them as it does `__rust_alloc`. The embedded C++ databases call `malloc` and `new` instead.
+const ALLOCATOR_ENTRIES: [&str; 2] = ["mi_malloc_aligned", "mi_zalloc_aligned"];
+
+/// The cost of one operation.
+#[derive(Clone, Copy)]
+struct Cost {
+    instructions: f64,
+    /// `None` if the profile does not name the allocator, as that of a stripped binary.
+    allocations: Option<f64>,
+}
 
 #[derive(Clone, Debug, Args)]
 pub struct InstructionOptions {
@@ -92,24 +103,32 @@ pub async fn measure(options: &InstructionOptions, dir: &Path) -> anyhow::Result
     if let Some(keep) = &options.keep {
         std::fs::create_dir_all(keep).with_context(|| format!("create {}", keep.display()))?;
     }
-    let mut samples = BTreeMap::<(Scenario, usize), Vec<f64>>::new();
+    let mut samples = BTreeMap::<(Scenario, usize), Vec<Cost>>::new();
     for (index, binary) in (0..options.rounds).flat_map(|_| binaries.iter().enumerate()) {
         let counts = Box::pin(measure_binary(options, binary, index + 1, dir)).await;
         for (scenario, count) in counts.with_context(|| format!("measure {}", binary.display()))? {
             samples.entry((scenario, index)).or_default().push(count);
         }
     }
-    let count = |key: (Scenario, usize)| median(samples.get(&key)?.iter().copied());
-    let rows = samples.keys().filter_map(|&(scenario, index)| {
+    let count = |key: (Scenario, usize)| median(samples.get(&key)?.iter().map(|cost| cost.instructions));
+    let rows = samples.iter().filter_map(|(&(scenario, index), costs)| {
         let (own, first) = (count((scenario, index))?, count((scenario, 0))?);
+        let allocations = median(costs.iter().filter_map(|cost| cost.allocations));
         Some(vec![
             scenario.name().to_owned(),
             binaries[index].display().to_string(),
             format!("{own:.0}"),
             format!("{:.3}×", own / first),
+            allocations.map_or_else(|| "n/a".to_owned(), |allocations| format!("{allocations:.1}")),
         ])
     });
-    let head = ["Operation", "Binary", "Instructions each", "Against the first binary"];
+    let head = [
+        "Operation",
+        "Binary",
+        "Instructions each",
+        "Against the first binary",
+        "Allocations each",
+    ];
     Ok(format!(
         "One node under callgrind, {CLIENTS} clients, {} writes or {} reads for each line.\n\n{}",
         options.count,
@@ -118,13 +137,13 @@ pub async fn measure(options: &InstructionOptions, dir: &Path) -> anyhow::Result
     ))
 }
 
-/// Returns the instructions per operation of each scenario. `number` names the profiles that are kept.
+/// Returns the cost per operation of each scenario. `number` names the profiles that are kept.
 async fn measure_binary(
     options: &InstructionOptions,
     binary: &Path,
     number: usize,
     dir: &Path,
-) -> anyhow::Result<Vec<(Scenario, f64)>> {
+) -> anyhow::Result<Vec<(Scenario, Cost)>> {
     let dir = tempfile::tempdir_in(dir).context("create a directory for a round")?;
     let issuer = TokenIssuer::new();
     let node = nodes::Options {
@@ -167,8 +186,12 @@ async fn measure_binary(
         // Callgrind numbers its dumps from 1.
         let dump = dir.path().join(format!("callgrind.out.{run}"));
         let profile = std::fs::read(&dump).context("read callgrind's profile")?;
-        let total = total_instructions(&String::from_utf8_lossy(&profile)).context("the profile has no total")?;
-        counts.push((scenario, total / f64::from(operations)));
+        let text = String::from_utf8_lossy(&profile);
+        let cost = Cost {
+            instructions: total_instructions(&text).context("the profile has no total")? / f64::from(operations),
+            allocations: total_allocations(&text).map(|total| total / f64::from(operations)),
+        };
+        counts.push((scenario, cost));
         if let Some(keep) = &options.keep {
             let file = keep.join(format!("{}.{number}.callgrind", scenario.name()));
             std::fs::write(&file, &profile).with_context(|| format!("write {}", file.display()))?;
@@ -238,6 +261,38 @@ fn total_instructions(profile: &str) -> Option<f64> {
     totals.trim().parse().ok()
 }
 
+/// Adds up the calls of [`ALLOCATOR_ENTRIES`]. Returns `None` if there are none.
+fn total_allocations(profile: &str) -> Option<f64> {
+    let mut allocator_ids = BTreeSet::new();
+    let (mut calls_allocator, mut total) = (false, None);
+    for (field, value) in profile.lines().filter_map(|line| line.split_once('=')) {
+        match field {
+            "fn" | "cfn" => {
+                let (id, name) = split_function(value);
+                if ALLOCATOR_ENTRIES.contains(&name) {
+                    allocator_ids.insert(id);
+                }
+                calls_allocator = allocator_ids.contains(id);
+            }
+            // The line before names the called function.
+            "calls" if calls_allocator => {
+                let calls: f64 = value.split(' ').next()?.parse().ok()?;
+                *total.get_or_insert(0.0) += calls;
+            }
+            _ => {}
+        }
+    }
+    total
+}
+
+/// Returns the ID and name of a function. Callgrind writes `(ID) NAME` at first and then only `(ID)`, or always `NAME`
+/// under `--compress-strings=no`. It appends `'CALLER` under `--separate-callers`.
+fn split_function(text: &str) -> (&str, &str) {
+    let compressed = text.strip_prefix('(').and_then(|rest| rest.split_once(')'));
+    let (id, name) = compressed.unwrap_or((text, text));
+    (id, name.split('\'').next().unwrap_or(name).trim())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -247,5 +302,19 @@ mod tests {
         let total = total_instructions("events: Ir\nsummary: 7\n\nfn=(1) main\n0 9\n\ntotals: 5000000000\n");
         assert_eq!(total.map(|total| total.to_string()).as_deref(), Some("5000000000"));
         assert!(total_instructions("events: Ir\n").is_none());
+    }
+
+    #[test]
+    fn allocations_are_the_calls_of_the_allocator() {
+        let count = |profile: &str| total_allocations(profile).map(|total| total.to_string());
+        let compressed = "fn=(1) mi_malloc_aligned\ncfn=(2) mi_malloc_aligned_at\ncalls=100 0\n0 9\n\
+                          fn=(3) read\ncfn=(1)\ncalls=5 0\n0 9\ncfn=(4) mi_zalloc_aligned\ncalls=2 0\n0 9\n\
+                          fn=(5) write\ncfn=(4)\ncalls=1 0\n0 9\ncfn=(3)\ncalls=100 0\n0 9\n";
+        assert_eq!(count(compressed).as_deref(), Some("8"));
+
+        let with_callers = "fn=read'main\ncfn=mi_malloc_aligned'read'main\ncalls=3 0\n0 9\n\
+                            cfn=mi_find_page'mi_malloc_aligned'read\ncalls=100 0\n0 9\n";
+        assert_eq!(count(with_callers).as_deref(), Some("3"));
+        assert_eq!(count("fn=(1) main\ncfn=(2) 0x0000000000401000\ncalls=3 0\n0 9\n"), None);
     }
 }

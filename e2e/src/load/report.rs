@@ -43,7 +43,7 @@ pub struct Memory {
     pub system: &'static str,
     /// Size of the largest process just after its start.
     pub idle_kib: u64,
-    /// Peak size of the largest process under load.
+    /// Peak size of the largest process under the loads that Confman and etcd both get.
     pub loaded_kib: u64,
 }
 

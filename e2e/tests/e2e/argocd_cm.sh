@@ -13,7 +13,7 @@ files=manifests/gitops/argocd
 # It fails where Argo CD is installed.
 kubectl create namespace argocd
 
-helm() { "$root/e2e/scripts/helm" "$@"; }
+helm() { "$root/e2e/build/helm" "$@"; }
 
 fail() {
     echo "FAILED: $*" >&2

@@ -1,4 +1,4 @@
-//! Tests canaries for mounted files with nginx, Traefik, Redis and Argo Rollouts. The cases are in `e2e/gitops/pods`.
+//! Tests canaries for mounted files with nginx, Traefik, Redis and Argo Rollouts. The cases are in `e2e/pods/cases`.
 
 use crate::go_tests::{Suite, run_on_new_clusters};
 
@@ -7,7 +7,7 @@ use crate::go_tests::{Suite, run_on_new_clusters};
 fn bad_file_reaches_one_pod_and_good_file_reaches_all() -> anyhow::Result<()> {
     run_on_new_clusters(&[Suite {
         name: "canaries",
-        arguments: &["./pods"],
+        arguments: &["./cases"],
         tests: "^TestCanary",
     }])
 }

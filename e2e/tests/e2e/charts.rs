@@ -177,7 +177,7 @@ fn alerts_are_installed_by_default_where_they_can_work() -> anyhow::Result<()> {
             (api, closed, [false, false]),
             (api, opened.as_str(), [true, true]),
         ] {
-            let output = Command::new(repository_root().join("e2e/scripts/tool"))
+            let output = Command::new(repository_root().join("e2e/build/tool"))
                 .args([helm, "template", "confman", CONFMAN_CHART, api, "--set", values])
                 .current_dir(repository_root())
                 .output()?;
@@ -215,7 +215,7 @@ fn owner_gets_cluster_and_roles_but_is_not_listed_in_root_admins() -> anyhow::Re
 
 /// Returns the spec of the chart's `ConfmanCluster` as `helm3` or `helm4` renders it, or Helm's error.
 fn render_cluster_spec(helm: &str, arguments: &[&str]) -> anyhow::Result<Result<Value, String>> {
-    let output = Command::new(repository_root().join("e2e/scripts/tool"))
+    let output = Command::new(repository_root().join("e2e/build/tool"))
         .args([helm, "template", "confman", CONFMAN_CHART])
         .args(["--namespace", SYSTEM_NAMESPACE, "--show-only", "templates/cluster.yaml"])
         .args(arguments)

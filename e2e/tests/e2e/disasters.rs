@@ -1,4 +1,4 @@
-//! Runs the recovery runbooks while nginx serves and pods read over HTTP. The cases are in `e2e/gitops/pods`.
+//! Runs the recovery runbooks while nginx serves and pods read over HTTP. The cases are in `e2e/pods/cases`.
 
 use crate::go_tests::{Suite, run_on_new_clusters};
 
@@ -7,7 +7,7 @@ use crate::go_tests::{Suite, run_on_new_clusters};
 fn recovery_harms_no_application() -> anyhow::Result<()> {
     run_on_new_clusters(&[Suite {
         name: "disasters",
-        arguments: &["./pods"],
+        arguments: &["./cases"],
         tests: "Disaster|RebuildFromGit",
     }])
 }

@@ -115,7 +115,7 @@ pub(crate) async fn send_expecting_success(
 
 /// `go run` would leave its child behind when it is killed.
 fn build_go_example(dir: &Path) -> anyhow::Result<()> {
-    let mut build = Command::new(repository_root().join("e2e/scripts/go"));
+    let mut build = Command::new(repository_root().join("e2e/build/go"));
     build.args(["build", "-o"]).arg(dir.join("watch"));
     build.arg(repository_root().join("docs/examples/watch.go"));
     let outcome = build.output().context("run go")?;

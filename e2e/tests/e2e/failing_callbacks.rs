@@ -85,7 +85,7 @@ fn copy_with_callbacks(dir: &Path) -> anyhow::Result<()> {
         anyhow::ensure!(source.contains(callback), "{name} has another callback");
         std::fs::write(dir.join(name), source.replace(callback, replacement))?;
     }
-    let mut build = Command::new(repository_root().join("e2e/scripts/go"));
+    let mut build = Command::new(repository_root().join("e2e/build/go"));
     build.args(["build", "-o"]).arg(dir.join("watch"));
     let outcome = build.arg(dir.join("watch.go")).output()?;
     anyhow::ensure!(outcome.status.success(), "{}", String::from_utf8_lossy(&outcome.stderr));

@@ -1,4 +1,4 @@
-//! Tests Argo CD, Flux and Gitea with Confman on real pods: installs Confman, then runs the Go tests in `e2e/gitops`,
+//! Tests Argo CD, Flux and Gitea with Confman on real pods: installs Confman, then runs the Go tests in `e2e/pods`,
 //! which use those tools' own code.
 
 use anyhow::Context as _;
@@ -41,7 +41,7 @@ fn git_changes_reach_reviewers_and_stay_as_applied() -> anyhow::Result<()> {
     // The example removes its own.
     let adoption = Suite {
         name: "adoption",
-        arguments: &[flags, "./pods"],
+        arguments: &[flags, "./cases"],
         tests: "Adoption|Example",
     };
     let syncs = Suite {

@@ -1,4 +1,4 @@
-//! Runs the Go tests in `e2e/gitops` against a local cluster on which Confman serves.
+//! Runs the Go tests in `e2e/pods` against a local cluster on which Confman serves.
 
 use std::process::{Command, Stdio};
 
@@ -61,8 +61,8 @@ fn run_on_new_cluster(suite: &Suite<'_>, cases: &str) -> anyhow::Result<()> {
 }
 
 fn go() -> Command {
-    let mut command = Command::new(repository_root().join("e2e/scripts/go"));
-    command.current_dir(repository_root().join("e2e/gitops"));
+    let mut command = Command::new(repository_root().join("e2e/build/go"));
+    command.current_dir(repository_root().join("e2e/pods"));
     command
 }
 
@@ -75,7 +75,7 @@ fn list(arguments: &[&str], pattern: &str) -> anyhow::Result<Vec<String>> {
         .output()
         .context("run go")?;
     let listed = String::from_utf8_lossy(&output.stdout);
-    anyhow::ensure!(output.status.success(), "e2e/gitops: {listed}");
+    anyhow::ensure!(output.status.success(), "e2e/pods: {listed}");
     let tests = listed.lines().filter(|line| line.starts_with("Test"));
     Ok(tests.map(str::to_owned).collect())
 }
@@ -98,6 +98,6 @@ pub(crate) fn run(kubernetes: &Kubernetes, arguments: &[&str], cases: &str) -> a
         .env("CONFMAN_GITOPS_KUBECONFIG", kubeconfig)
         .status()
         .context("run go")?;
-    anyhow::ensure!(status.success(), "e2e/gitops: {status}");
+    anyhow::ensure!(status.success(), "e2e/pods: {status}");
     Ok(())
 }

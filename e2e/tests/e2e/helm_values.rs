@@ -34,7 +34,7 @@ fn write_chart(chart: &Path) -> anyhow::Result<()> {
 
 /// Returns the spec without `namespaceRef` and null fields, or Helm's error.
 fn render(helm: &str, chart: &Path, files: &[String]) -> anyhow::Result<Result<Value, String>> {
-    let mut command = Command::new(repository_root().join("e2e/scripts/tool"));
+    let mut command = Command::new(repository_root().join("e2e/build/tool"));
     command.args([helm, "template", "checkout"]).arg(chart);
     let (defaults, overrides) = files.split_first().context("the case has no files")?;
     std::fs::write(chart.join("values.yaml"), defaults)?;
@@ -43,7 +43,7 @@ fn render(helm: &str, chart: &Path, files: &[String]) -> anyhow::Result<Result<V
         std::fs::write(&path, text)?;
         command.arg("--values").arg(path);
     }
-    let output = command.output().context("run e2e/scripts/tool")?;
+    let output = command.output().context("run e2e/build/tool")?;
     if !output.status.success() {
         return Ok(Err(String::from_utf8_lossy(&output.stderr).into_owned()));
     }

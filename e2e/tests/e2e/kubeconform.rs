@@ -17,7 +17,7 @@ fn run_kubeconform(manifests: &[String]) -> anyhow::Result<Vec<Value>> {
     for (index, manifest) in manifests.iter().enumerate() {
         std::fs::write(dir.path().join(format!("{index:04}.yaml")), manifest)?;
     }
-    let output = Command::new(repository_root().join("e2e/scripts/tool"))
+    let output = Command::new(repository_root().join("e2e/build/tool"))
         .current_dir(repository_root())
         .args(["kubeconform", "-strict", "-verbose", "-output", "json"])
         .args(["-schema-location", SCHEMA_LOCATION])

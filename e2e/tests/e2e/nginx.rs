@@ -35,7 +35,7 @@ impl Nginx {
              location /maintenance/ {{ default_type application/json; return 200 '{{}}'; }} }} }}"
         );
         std::fs::write(dir.join("nginx.conf"), settings)?;
-        let mut find = Command::new(repository_root().join("e2e/scripts/tool"));
+        let mut find = Command::new(repository_root().join("e2e/build/tool"));
         let program = String::from_utf8(find.args(["--path", "nginx"]).output()?.stdout)?;
         let mut command = Command::new(program.trim());
         command.args(["-e", "stderr", "-c", "nginx.conf", "-p"]).arg(dir);

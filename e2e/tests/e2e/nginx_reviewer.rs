@@ -73,7 +73,7 @@ impl Site {
     }
 
     fn start_example(&self, dir: &Path) -> anyhow::Result<[Process; 2]> {
-        let tool = Command::new(repository_root().join("e2e/scripts/tool"))
+        let tool = Command::new(repository_root().join("e2e/build/tool"))
             .args(["--path", "nginx"])
             .output()?;
         anyhow::ensure!(tool.status.success(), "{tool:?}");

@@ -71,7 +71,7 @@ fn record_released_deploys() -> anyhow::Result<()> {
     released_binaries()?;
     run_on_new_clusters(&[Suite {
         name: "deploys",
-        arguments: &["-parallel=2", "./pods"],
+        arguments: &["-parallel=2", "./cases"],
         tests: "^TestRecord",
     }])
 }

@@ -42,7 +42,7 @@ fn run_demo_and_checks(console: &Console, kubernetes: &Kubernetes) -> anyhow::Re
         }
         // `make gitops` and `make twins` run the same scenarios under the other deployers.
         let cases = "AdoptionSurvivesDeploys/helm4|Twins$/helm4-template/^port$|Example/reversed";
-        go_tests::run(kubernetes, &["./pods"], cases)?;
+        go_tests::run(kubernetes, &["./cases"], cases)?;
     }
     Ok(())
 }

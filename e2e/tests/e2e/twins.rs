@@ -1,4 +1,4 @@
-//! Compares deploys of the same manifests with and without Confman. The cases are in `e2e/gitops/pods`.
+//! Compares deploys of the same manifests with and without Confman. The cases are in `e2e/pods/cases`.
 
 use crate::go_tests::{Suite, run_on_new_clusters};
 
@@ -7,7 +7,7 @@ use crate::go_tests::{Suite, run_on_new_clusters};
 fn adoption_makes_no_deploy_worse() -> anyhow::Result<()> {
     run_on_new_clusters(&[Suite {
         name: "twins",
-        arguments: &["-parallel=6", "./pods"],
+        arguments: &["-parallel=6", "./cases"],
         tests: "^TestTwins",
     }])
 }

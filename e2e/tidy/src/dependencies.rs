@@ -22,6 +22,16 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ),
     ("confman-replication", &["confman-core"]),
     ("confman-store", &["confman-core"]),
+    (
+        "confman-views",
+        &[
+            "confman-api",
+            "confman-core",
+            "confman-formats",
+            "confman-store",
+            "confman-validate",
+        ],
+    ),
     ("confman-sim", &["confman-core", "confman-replication"]),
     (
         "confman-node",
@@ -34,6 +44,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "confman-schema",
             "confman-store",
             "confman-validate",
+            "confman-views",
         ],
     ),
     ("confman-crds", &[]),

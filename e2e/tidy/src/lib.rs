@@ -82,9 +82,11 @@ impl fmt::Display for Finding {
     }
 }
 
+/// The checkout that this program runs in, which need not be the one that built it. Outside any, the current directory.
 pub fn repository_root() -> PathBuf {
-    let crate_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
-    crate_dir.ancestors().nth(2).unwrap_or(crate_dir).to_path_buf()
+    let current = std::env::current_dir().unwrap_or_default();
+    let root = current.ancestors().find(|folder| folder.join("e2e/tidy").is_dir());
+    root.unwrap_or(&current).to_path_buf()
 }
 
 /// Reads every existing file that git tracks, as well as new files that are not ignored.

@@ -16,7 +16,7 @@ fn check_page(page: &TrackedFile, files: &BTreeMap<&str, &TrackedFile>, targets:
     let mut findings = Vec::new();
     let mut in_code = false;
     for (number, line) in (1..).zip(page.text.lines()) {
-        for target in mentioned_make_targets(line, in_code).filter(|target| !targets.contains(target)) {
+        for target in mentioned_make_targets(line, in_code).filter(|target| !targets.contains(target.as_str())) {
             findings.push(Finding::new(&page.path, number, format!("there is no `make {target}`")));
         }
         if line.trim_start().starts_with("```") {
@@ -107,14 +107,23 @@ fn make_targets(makefile: &str) -> BTreeSet<&str> {
 }
 
 /// The `make` targets that a line mentions: in code spans, and in code blocks at the start of a command.
-fn mentioned_make_targets(line: &str, in_code: bool) -> impl Iterator<Item = &str> {
+/// `make bench NAME=cost` mentions the rule `bench/cost`.
+fn mentioned_make_targets(line: &str, in_code: bool) -> impl Iterator<Item = String> {
     let spans = line.split("`make ").skip(1);
     let command = line.trim_start().trim_start_matches("$ ").strip_prefix("make ");
     let rests = spans.chain(command.filter(|_| in_code));
-    rests.filter_map(|rest| {
-        rest.split(|letter: char| !(letter.is_ascii_lowercase() || letter == '-' || letter.is_ascii_digit()))
-            .next()
+    rests.map(|rest| {
+        let (target, rest) = split_name(rest);
+        match rest.strip_prefix(" NAME=").map(split_name) {
+            Some((choice, _)) if !choice.is_empty() => format!("{target}/{choice}"),
+            _ => target.to_owned(),
+        }
     })
+}
+
+fn split_name(text: &str) -> (&str, &str) {
+    let end = text.find(|letter: char| !(letter.is_ascii_lowercase() || letter == '-' || letter.is_ascii_digit()));
+    text.split_at(end.unwrap_or(text.len()))
 }
 
 #[cfg(test)]
@@ -123,7 +132,7 @@ mod tests {
 
     fn findings(text: &str) -> Vec<String> {
         let files = [
-            TrackedFile::new("Makefile", "test: build ## Run\nbuild:\n"),
+            TrackedFile::new("Makefile", "test: build ## Run\nbuild:\nbench/cost:\n"),
             TrackedFile::new("docs/adr/0001-pure-core.md", "# 1. A pure core\n"),
             TrackedFile::new("docs/page.md", text),
         ];
@@ -135,6 +144,7 @@ mod tests {
         let text = "# Top\n[a](adr/0001-pure-core.md) [b](../docs/adr) [c](https://example.org) [d](#top)\n\
                     [e](adr/0001-pure-core.md#1-a-pure-core)\n[f]: ../Makefile\nRun `make test`.\n```\nmake build\n[x](y)\n```\n";
         assert_eq!(findings(text), Vec::<String>::new());
+        assert_eq!(findings("Run `make bench NAME=cost`.\n"), Vec::<String>::new());
     }
 
     #[test]
@@ -145,6 +155,7 @@ mod tests {
             ("# Top\n[a](#bottom)\n", 2, "link #bottom: no such heading"),
             ("[a](../../x)\n", 1, "link ../../x: leads out of the repository"),
             ("Run `make tset`.\n", 1, "there is no `make tset`"),
+            ("Run `make bench NAME=cots`.\n", 1, "there is no `make bench/cots`"),
             ("```\nmake bild\n```\n", 2, "there is no `make bild`"),
         ] {
             assert_eq!(findings(text), [format!("docs/page.md:{line}: {problem}")]);

@@ -1,9 +1,9 @@
-//! Checks that `e2e/nightly.txt` either runs or excludes each test and benchmark target of the Makefile, so that a new
-//! suite cannot be forgotten.
+//! Checks that `e2e/suites/nightly.txt` either runs or excludes each suite and benchmark of the Makefile, so that a new
+//! one cannot be forgotten.
 
 use super::{Finding, TrackedFile};
 
-const LIST: &str = "e2e/nightly.txt";
+const LIST: &str = "e2e/suites/nightly.txt";
 
 /// The groups of `make help-all` whose targets need no line in the list.
 const GROUPS_WITHOUT_SUITES: [&str; 3] = ["Getting started", "Development", "Release"];
@@ -22,8 +22,10 @@ pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
             continue;
         };
         let mut report = |text: String| findings.push(Finding::new(LIST, number, text));
-        if !targets.iter().any(|target| target.name == name) {
-            report(format!("`make help-all` has no target {name}"));
+        match targets.iter().filter(|target| target.name == name).count() {
+            0 => report(format!("the Makefile describes no target or NAME {name}")),
+            1 => {}
+            _ => report(format!("several rules of the Makefile are named {name}")),
         }
         if listed.contains(&name) {
             report(format!("{name} is listed twice"));
@@ -45,6 +47,7 @@ pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
 }
 
 struct Target<'a> {
+    /// For a rule such as `bench/cost`, the `NAME` that selects it.
     name: &'a str,
     group: &'a str,
     line: usize,
@@ -60,6 +63,7 @@ fn documented_targets(makefile: &str) -> Vec<Target<'_>> {
             && rest.contains("## ")
             && !name.contains(char::is_whitespace)
         {
+            let name = name.split_once('/').map_or(name, |(_, choice)| choice);
             targets.push(Target { name, group, line });
         }
     }
@@ -91,8 +95,16 @@ mod tests {
 
     #[test]
     fn unlisted_target_is_reported() {
-        let expected = "Makefile:4: add sim to e2e/nightly.txt, as a suite or as an exclusion";
+        let expected = "Makefile:4: add sim to e2e/suites/nightly.txt, as a suite or as an exclusion";
         assert_eq!(findings(""), [expected]);
+    }
+
+    #[test]
+    fn choice_is_listed_by_its_unique_name() {
+        for (rules, problems) in [("bench/cost: ## A\n", 0), ("bench/cost: ## A\nsuite/cost: ## B\n", 1)] {
+            let files = [TrackedFile::new("Makefile", rules), TrackedFile::new(LIST, "cost 1h\n")];
+            assert_eq!(check(&files).len(), problems, "{rules}");
+        }
     }
 
     #[test]

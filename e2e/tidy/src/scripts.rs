@@ -45,7 +45,7 @@ mod tests {
     const VALID: &str = "#!/usr/bin/env bash\n# Does it.\nset -euo pipefail\ntrue\n";
 
     fn findings(text: &str, executable: bool) -> Vec<String> {
-        let mut file = TrackedFile::new("e2e/scripts/prepare", text);
+        let mut file = TrackedFile::new("e2e/build/prepare", text);
         file.executable = executable;
         check(&[file]).into_iter().map(|finding| finding.text).collect()
     }

@@ -57,7 +57,7 @@ struct Scenario<'a> {
 pub(super) fn load_image(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     let directory = tempfile::tempdir().context("create a directory for the application")?;
     let binary = directory.path().join("application");
-    let mut build = Command::new(repository_root().join("e2e/scripts/go"));
+    let mut build = Command::new(repository_root().join("e2e/build/go"));
     build.current_dir(repository_root().join("e2e/clients"));
     let output = build.args(["build", "-o"]).arg(&binary).arg("./application").output();
     let output = output.context("run Go")?;

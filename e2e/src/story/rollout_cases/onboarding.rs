@@ -165,7 +165,7 @@ fn run_onboard(case: &Case<'_>, arguments: &[&str]) -> anyhow::Result<()> {
 
 /// Builds `e2e/spring/Application.java` and loads its image.
 pub(super) fn load_spring_image(demo: &DemoContext<'_>) -> anyhow::Result<()> {
-    let output = Command::new(repository_root().join("e2e/scripts/spring-image")).output();
+    let output = Command::new(repository_root().join("e2e/suites/spring-image")).output();
     let output = output.context("run spring-image")?;
     let stderr = String::from_utf8_lossy(&output.stderr);
     anyhow::ensure!(output.status.success(), "build the application: {}", stderr.trim());

@@ -22,7 +22,7 @@ pub(super) fn prepare_guide(demo: &mut DemoContext<'_>) -> anyhow::Result<String
 }
 
 pub(super) fn prepare_tutorial(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
-    let load_curl = format!("e2e/scripts/curl-image {}", demo.kubernetes.name);
+    let load_curl = format!("e2e/suites/curl-image {}", demo.kubernetes.name);
     demo.kubectl.run_confirming_prompts(demo.console, &load_curl)?;
     remove_plugin(demo)?;
     prepare(demo)
@@ -67,10 +67,10 @@ fn prepare(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
 }
 
 fn tool_path(name: &str) -> anyhow::Result<PathBuf> {
-    let output = Command::new(repository_root().join("e2e/scripts/tool"))
+    let output = Command::new(repository_root().join("e2e/build/tool"))
         .args(["--path", name])
         .output()
-        .context("run e2e/scripts/tool")?;
+        .context("run e2e/build/tool")?;
     let stderr = String::from_utf8_lossy(&output.stderr);
     anyhow::ensure!(output.status.success(), "get {name}: {}", stderr.trim());
     Ok(PathBuf::from(String::from_utf8_lossy(&output.stdout).trim()))

@@ -1,9 +1,9 @@
-//! Tests `e2e/scripts/check-release` on copies of the files that carry the version.
+//! Tests `e2e/release/check-release` on copies of the files that carry the version.
 
 use crate::checkout::{Checkout, assert_contains};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
-const CHECK: &str = "bash e2e/scripts/check-release";
+const CHECK: &str = "bash e2e/release/check-release";
 const VERSIONED_FILES: [&str; 10] = [
     "Cargo.lock",
     "charts/confman-crds/Chart.yaml",
@@ -19,7 +19,7 @@ const VERSIONED_FILES: [&str; 10] = [
 const COMMIT: &str = "git add --all && git -c user.name=Test -c user.email=test@example.org commit --quiet -m Change";
 
 fn releasable(name: &str) -> Checkout {
-    let files = [&VERSIONED_FILES[..], &["Cargo.toml", "e2e/scripts/check-release"]].concat();
+    let files = [&VERSIONED_FILES[..], &["Cargo.toml", "e2e/release/check-release"]].concat();
     let checkout = Checkout::new(name, &files);
     checkout.write("CHANGELOG.md", &format!("## {VERSION} (2026-01-31)\n\n- A change.\n"));
     checkout.write("e2e/testdata/releases.txt", "");

@@ -4,6 +4,7 @@
 
 mod check_release;
 mod checkout;
+mod claim_target;
 mod nightly;
 mod release;
 mod steps;

@@ -1,24 +1,24 @@
-//! Tests `e2e/scripts/nightly` with a Makefile of stand-in suites.
+//! Tests `e2e/suites/nightly` with a Makefile of stand-in suites.
 
 use crate::checkout::{Checkout, assert_contains};
 
-const NIGHTLY: &str = "bash e2e/scripts/nightly";
+const NIGHTLY: &str = "bash e2e/suites/nightly";
 
 /// `hangs` starts a daemon outside its session, and a watcher that cleans up after it as `e2e/kube/end-with` does.
 const MAKEFILE: &str = r"
 passes other:
 	@echo $@ >>runs; echo output of $@
 fails advisories:
-	@echo $@ >>runs; bash e2e/scripts/step 'second step' false
+	@echo $@ >>runs; bash e2e/build/step 'second step' false
 hangs:
 	@setsid sleep 600 & echo $$! >daemon
 	@(trap '' TERM; echo yes >started; while kill -0 $$$$; do sleep 0.1; done; echo yes >cleaned) & sleep 600
 ";
 
 fn checkout(name: &str, list: &str) -> Checkout {
-    let checkout = Checkout::new(name, &["e2e/scripts/nightly", "e2e/scripts/step"]);
+    let checkout = Checkout::new(name, &["e2e/suites/nightly", "e2e/build/step"]);
     checkout.write("Makefile", MAKEFILE);
-    checkout.write("e2e/nightly.txt", list);
+    checkout.write("e2e/suites/nightly.txt", list);
     checkout
 }
 
@@ -45,6 +45,17 @@ fn failure_fails_the_run_but_does_not_stop_it() {
     assert!(output.ends_with("1 passed, 1 failed, 0 skipped, 0 not run\n"));
     assert_eq!(checkout.read("target/nightly/passes.log"), "output of passes\n");
     assert_eq!(checkout.read("runs"), "fails\npasses\n");
+}
+
+#[test]
+fn name_of_suite_or_benchmark_runs_its_rule() {
+    let checkout = checkout("choices", "fuzz 1m\ncost 1m\n");
+    checkout.write(
+        "Makefile",
+        "suite/fuzz:\n\t@echo $@ >>runs\nbench/cost:\n\t@echo $@ >>runs\n",
+    );
+    checkout.run(NIGHTLY, 0);
+    assert_eq!(checkout.read("runs"), "suite/fuzz\nbench/cost\n");
 }
 
 #[test]
@@ -106,14 +117,14 @@ fn invalid_parameter_runs_nothing() {
 #[test]
 fn advisories_are_skipped_only_if_the_download_fails() {
     let checkout = checkout("advisories", "advisories 1m advisory-database\n");
-    checkout.write("e2e/scripts/tool", "#!/bin/sh\necho ./cargo-deny\n");
+    checkout.write("e2e/build/tool", "#!/bin/sh\necho ./cargo-deny\n");
     for (fetch, status, result) in [
         ("echo failed to fetch advisory database; exit 1", 0, "skipped"),
         ("echo invalid configuration; exit 1", 1, "failed"),
         ("exit 0", 1, "failed"),
     ] {
         checkout.write("cargo-deny", &format!("#!/bin/sh\n{fetch}\n"));
-        let output = checkout.run(&format!("chmod +x cargo-deny e2e/scripts/tool; {NIGHTLY}"), status);
+        let output = checkout.run(&format!("chmod +x cargo-deny e2e/build/tool; {NIGHTLY}"), status);
         assert!(row(&output, "advisories").starts_with(result), "{output}");
     }
 }

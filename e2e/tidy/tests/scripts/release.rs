@@ -1,4 +1,4 @@
-//! Runs `e2e/scripts/release` with real Cargo, on a tiny crate in the place of the node.
+//! Runs `e2e/release/release` with real Cargo, on a tiny crate in the place of the node.
 
 use crate::checkout::{Checkout, assert_contains};
 
@@ -19,18 +19,18 @@ const CARGO_WITHOUT_DEBUG: &str = r#"cargo() (
 ); export -f cargo;"#;
 
 #[test]
-#[ignore = "may download rustup's llvm-tools: `make slow-tests`"]
+#[ignore = "may download rustup's llvm-tools: `make suite NAME=slow-tests`"]
 fn long_profile_follows_the_node_and_a_mismatch_fails() {
-    let files = ["e2e/scripts/release", "e2e/scripts/step", "rust-toolchain.toml"];
+    let files = ["e2e/release/release", "e2e/build/step", "rust-toolchain.toml"];
     let checkout = Checkout::new("pgo", &files);
     checkout.write("Cargo.toml", MANIFEST);
     checkout.write("src/main.rs", r#"fn main() { print!("a"); }"#);
     checkout.write("src/bin/load.rs", "fn main() {}");
-    checkout.write("e2e/scripts/train", TRAIN);
-    checkout.run("chmod +x e2e/scripts/*; cargo generate-lockfile --offline", 0);
+    checkout.write("e2e/release/train", TRAIN);
+    checkout.run("chmod +x e2e/*/*; cargo generate-lockfile --offline", 0);
     let build = |prefix: &str, status| {
         checkout.run(
-            &format!("{prefix} CARGO_TARGET_DIR=target e2e/scripts/release build"),
+            &format!("{prefix} CARGO_TARGET_DIR=target e2e/release/release build"),
             status,
         )
     };

@@ -1,17 +1,17 @@
-//! Tests `.ci/run` and `e2e/scripts/steps.py` with a Makefile of stand-in steps.
+//! Tests `.ci/run` and `e2e/build/steps.py` with a Makefile of stand-in steps.
 
 use crate::checkout::{Checkout, assert_contains};
 
 /// A step fails while a file has its name.
 const MAKEFILE: &str = r"
 lint test test-rest:
-	@e2e/scripts/steps.py $@ 'echo $@ >>runs; test ! -e $@.fails'
+	@e2e/build/steps.py $@ 'echo $@ >>runs; test ! -e $@.fails'
 ";
 
 fn checkout(name: &str) -> Checkout {
-    let checkout = Checkout::new(name, &[".ci/run", "e2e/scripts/steps.py"]);
+    let checkout = Checkout::new(name, &[".ci/run", "e2e/build/steps.py"]);
     checkout.write("Makefile", MAKEFILE);
-    checkout.run("chmod +x .ci/run e2e/scripts/steps.py", 0);
+    checkout.run("chmod +x .ci/run e2e/build/steps.py", 0);
     checkout
 }
 
@@ -46,7 +46,7 @@ fn hung_test_fails_by_name_and_later_steps_run() {
         test store::hangs has been running for over 60 seconds\n\
         test slow ... ok\n";
     checkout.write("output", harness_output);
-    let script = "CONFMAN_TEST_TIMEOUT=60 e2e/scripts/steps.py suite 'cat output; sleep 600' later true";
+    let script = "CONFMAN_TEST_TIMEOUT=60 e2e/build/steps.py suite 'cat output; sleep 600' later true";
     let output = checkout.run(script, 1);
     assert_contains(&output, "error: test store::hangs timed out after 60 s");
     assert!(!output.contains("error: test slow"), "{output}");
@@ -55,7 +55,7 @@ fn hung_test_fails_by_name_and_later_steps_run() {
 
 #[test]
 fn silent_step_times_out() {
-    let output = checkout("silent").run("CONFMAN_STEP_TIMEOUT=1 e2e/scripts/steps.py silent 'sleep 600'", 1);
+    let output = checkout("silent").run("CONFMAN_STEP_TIMEOUT=1 e2e/build/steps.py silent 'sleep 600'", 1);
     assert_contains(&output, "error: step silent timed out after 1 s");
 }
 
@@ -66,7 +66,7 @@ fn rerun_runs_only_failed_tests_if_the_suite_ran_to_its_end() {
         checkout.write("output", output);
         let step = format!("'echo only=$CONFMAN_ONLY_TESTS >seen; cat output; exit {status}'");
         let settings = "CONFMAN_STEP_RESULTS=results CONFMAN_SKIP_PASSED=true";
-        checkout.run(&format!("{settings} e2e/scripts/steps.py suite {step} || true"), 0);
+        checkout.run(&format!("{settings} e2e/build/steps.py suite {step} || true"), 0);
         checkout.read("seen")
     };
     let failed = "running 3 tests\n\nfailures:\n    a::b\n    c\n\ntest result: FAILED. 1 passed; 2 failed\n";
