@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
+import math
 import os
 import re
 import signal
@@ -107,27 +108,27 @@ class Step:
             elif ended := ENDED_TEST.search(line):
                 self.slow_tests.pop(ended[1], None)
 
-    def stop_if_hung(self, now: float) -> None:
+    def stop_if_hung(self, now: float, counts_from: float) -> None:
         if self.stopped_at is not None:
             if now - self.stopped_at > GRACE_SECONDS:
                 self.send_signal(signal.SIGKILL)
             return
         self.track_slow_tests(now)
         for test, started_at in self.slow_tests.items():
-            if now - started_at > TEST_TIMEOUT:
+            if now - max(started_at, counts_from) > TEST_TIMEOUT:
                 self.errors.append(f"test {test} timed out after {TEST_TIMEOUT} s (CONFMAN_TEST_TIMEOUT)")
-        if now - self.started_at > STEP_TIMEOUT and not self.is_setup:
+        if now - max(self.started_at, counts_from) > STEP_TIMEOUT and not self.is_setup:
             self.errors.append(f"step {self.name} timed out after {STEP_TIMEOUT} s (CONFMAN_STEP_TIMEOUT)")
         if self.errors:
             self.stopped_at = now
             self.send_signal(signal.SIGTERM)
 
-    def poll(self) -> Result | None:
-        """Prints and returns the result, once the command has ended."""
+    def poll(self, counts_from: float) -> Result | None:
+        """Prints and returns the result, once the command has ended. Time before `counts_from` causes no timeout."""
         now = time.monotonic()
         pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
         if pid == 0:
-            self.stop_if_hung(now)
+            self.stop_if_hung(now, counts_from)
             return None
         if self.stopped_at is not None:
             time.sleep(max(0, self.stopped_at + GRACE_SECONDS - now))
@@ -155,13 +156,14 @@ class Step:
         print("\n".join(lines), flush=True)
 
 
-def run(steps: list[tuple[str, str]], jobs: int, is_setup: bool) -> bool:
+def run(steps: list[tuple[str, str]], jobs: int, is_setup: bool, busy_file: Path | None) -> bool:
     """Runs `steps` in order, `jobs` at a time, and returns whether all passed. A failure stops none of the others."""
     earlier = read_results() if SKIP_PASSED else {}
     passed_before = {name for name, result in earlier.items() if result.has_passed}
     waiting = [(name, command) for name, command in steps if is_setup or name not in passed_before]
     running: list[Step] = []
     have_all_passed = True
+    last_busy_at = -math.inf
     with tempfile.TemporaryDirectory() as logs:
         try:
             while waiting or running:
@@ -170,8 +172,10 @@ def run(steps: list[tuple[str, str]], jobs: int, is_setup: bool) -> bool:
                     only_tests = earlier[name].failed_tests if name in earlier else []
                     running.append(Step(name, command, Path(logs, str(len(waiting))), is_setup, only_tests))
                 time.sleep(POLL_SECONDS)
+                if busy_file and busy_file.exists():
+                    last_busy_at = time.monotonic()
                 for step in running.copy():
-                    if result := step.poll():
+                    if result := step.poll(last_busy_at):
                         running.remove(step)
                         record(result)
                         have_all_passed &= result.has_passed
@@ -200,6 +204,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--jobs", type=int, default=1, help="how many steps run at once")
     parser.add_argument("--setup", action="store_true", help="always run the steps, with live output and no timeout")
+    parser.add_argument("--busy-file", type=Path, help="start the timeouts only once this file is gone")
     parser.add_argument("--table", action="store_true", help="print the recorded results")
     parser.add_argument("words", nargs="*", metavar="NAME COMMAND")
     arguments = parser.parse_args()
@@ -211,7 +216,7 @@ def main() -> int:
         parser.error("each step needs a name of its own and a command, and --jobs must be at least 1")
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda received, _frame: sys.exit(128 + received))
-    return 0 if run(steps, arguments.jobs, arguments.setup) else 1
+    return 0 if run(steps, arguments.jobs, arguments.setup, arguments.busy_file) else 1
 
 
 if __name__ == "__main__":

@@ -60,6 +60,17 @@ fn silent_step_times_out() {
 }
 
 #[test]
+fn starved_step_times_out_only_after_the_others_have_ended() {
+    let checkout = checkout("starved");
+    checkout.write("output", "test slow has been running for over 60 seconds\n");
+    let steps = "touch busy; CONFMAN_TEST_TIMEOUT=1 e2e/build/steps.py --busy-file busy \
+        starved 'cat output; sleep 2' hung 'rm busy; cat output; sleep 600'";
+    let output = checkout.run(steps, 1);
+    assert_contains(&output, "starved: done");
+    assert_contains(&output, "error: test slow timed out after 1 s");
+}
+
+#[test]
 fn rerun_runs_only_failed_tests_if_the_suite_ran_to_its_end() {
     let checkout = checkout("failed-tests");
     let rerun = |output: &str, status| {
