@@ -23,6 +23,11 @@ pub fn to_labels(awaited: &BTreeSet<AwaitedKey>) -> impl Iterator<Item = (String
     })
 }
 
+/// Whether the labels may have had no room for other keys than `named`. Only the operator can end such a wait.
+pub fn may_omit_keys(named: &[AwaitedKey]) -> bool {
+    named.len() >= MAX_LABELS
+}
+
 /// Reads the keys that the view of `namespace` awaits from its `labels`.
 pub fn from_labels(namespace: &NamespacePath, labels: &BTreeMap<String, String>) -> Vec<AwaitedKey> {
     let parse = |text: &str| {

@@ -1,5 +1,6 @@
 //! Tests how approved changes reach readers, and how they end.
 
+mod first_values;
 pub(crate) mod permanent_values;
 mod projection;
 mod rollouts;

@@ -14,13 +14,23 @@ pub(super) fn require(app: &App, ctx: &RequestContext, namespace: &NamespacePath
     let Some(declared) = state.namespace(namespace) else {
         return Ok(());
     };
-    for (source, key) in first_values::from_labels(namespace, &declared.settings.labels) {
-        let live = state.get_live_version(&source, &key);
-        if live.map_err(|error| storage_problem(&error))?.is_none() && Application::of_request(app, ctx).is_some() {
-            let detail =
-                format!("{namespace} awaits its first values: approve the ConfigSet of {source}, or delete it");
-            return Err(Problem::new(ProblemType::AwaitingValues, detail).retry_after(1));
+    let named = first_values::from_labels(namespace, &declared.settings.labels);
+    if named.is_empty() || Application::of_request(app, ctx).is_none() {
+        return Ok(());
+    }
+
+    let refuse = |advice: &str| {
+        let detail = format!("{namespace} awaits its first values: {advice}");
+        Err(Problem::new(ProblemType::AwaitingValues, detail).retry_after(1))
+    };
+    for (source, key) in &named {
+        let live = state.get_live_version(source, key);
+        if live.map_err(|error| storage_problem(&error))?.is_none() {
+            return refuse(&format!("approve the ConfigSet of {source}, or delete it"));
         }
+    }
+    if first_values::may_omit_keys(&named) {
+        return refuse("the operator has yet to check its other ConfigSets");
     }
     Ok(())
 }

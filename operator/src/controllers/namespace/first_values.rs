@@ -3,7 +3,7 @@
 //! A view waits from its creation until every `ConfigSet` in it has published once. After that it never waits again,
 //! since applications may be running on it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use confman_api::client::OperatorClient;
@@ -79,19 +79,23 @@ async fn find_completion(
     named: Vec<AwaitedKey>,
     client: &OperatorClient,
 ) -> Result<Option<Timestamp>, Error> {
-    // A full list may have left keys out.
-    if named.len() == first_values::MAX_LABELS {
+    if first_values::may_omit_keys(&named) {
         return Ok(None);
     }
+    let mut by_path: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+    for (path, key) in named {
+        by_path.entry(path).or_default().insert(key, None);
+    }
+
     let mut latest = None;
-    for (namespace, key) in named {
-        let expected = [(key, None)].into();
+    for (namespace, expected) in by_path {
+        let count = expected.len();
         let compared = client.compare_values(&CompareRequest { namespace, expected }).await;
         let writes = compared.map_err(Error::node("look for the first values"))?.last_writes;
-        let Some(write) = writes.into_values().next() else {
+        if writes.len() < count {
             return Ok(None);
-        };
-        latest = latest.max(Some(write.at));
+        }
+        latest = latest.max(writes.values().map(|write| write.at).max());
     }
 
     // A key that is older than the namespace was a wrong guess, made before its set had a status.
