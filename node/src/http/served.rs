@@ -279,12 +279,10 @@ impl<'r> Guarded<'r> {
 pub(super) struct Recorded<'r>(&'r Entrance<'r>);
 
 impl Recorded<'_> {
-    /// Adds the headers that name the caller's view, and those of freshness unless `response` has them.
+    /// Adds the headers that name the caller's view, and those of freshness.
     pub(super) fn answer(self, mut response: Response<Body>) -> Answer {
         self.0.served().set_headers(&mut response);
-        if !reply::has_freshness_headers(&response) {
-            reply::set_freshness_headers(&mut response, self.0.point);
-        }
+        reply::set_freshness_headers(&mut response, self.0.point);
         Answer(Some(response))
     }
 }

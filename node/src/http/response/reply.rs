@@ -128,10 +128,6 @@ pub(crate) fn set_freshness_headers(response: &mut Response<Body>, read_point: R
     }
 }
 
-pub(crate) fn has_freshness_headers(response: &Response<Body>) -> bool {
-    response.headers().contains_key(INDEX_HEADER)
-}
-
 pub(crate) fn set_rotation_due(response: &mut Response<Body>, since: Timestamp) {
     if let Ok(since) = HeaderValue::try_from(since.to_string()) {
         response.headers_mut().insert(ROTATION_DUE_HEADER, since);

@@ -31,7 +31,6 @@ use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::nested_keys;
 use crate::http::response::{negotiate, reply};
 use crate::http::served::{Answer, Entrance, Fetched, ValueRead, Wanted};
-use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
 
 const PREFIX: &str = "/api/v1/config";
@@ -130,7 +129,7 @@ async fn read_value(
     });
 
     let Some((digest, version)) = found else {
-        return Ok(recorded.answer(missing_key_response(app, ctx, read.point())));
+        return Ok(recorded.answer(missing_key_response(app, ctx)));
     };
 
     let version = guarded.decrypt(version)?;
@@ -186,14 +185,12 @@ fn json_document(version: &Version) -> Vec<u8> {
     body
 }
 
-/// Builds a 404 with the freshness headers, so that a client can long-poll for the key from that index.
-fn missing_key_response(app: &App, ctx: &RequestContext, read_point: ReadPoint) -> Response<Body> {
+/// Builds the 404 as a response, so that it gets the freshness headers and a client can long-poll from that index.
+fn missing_key_response(app: &App, ctx: &RequestContext) -> Response<Body> {
     let mut problem = nested_keys::explain(app, ctx, not_found());
     problem.instance = Some(ctx.path().to_owned());
     problem.trace_id = Some(ctx.trace.id().to_owned());
-    let mut response = reply::problem(&problem);
-    reply::set_freshness_headers(&mut response, read_point);
-    response
+    reply::problem(&problem)
 }
 
 /// Publishes a value without review. Only the caller's role is checked here; the state machine checks the other rules.

@@ -50,7 +50,6 @@ use crate::http::response::reply;
 use crate::http::response::view_cache::{RenderedView, ViewKey};
 use crate::http::served::{Answer, Entrance, Fetched, Guarded, Served, ValueRead, Wanted};
 use crate::http::{App, run_blocking};
-use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
 
 const PREFIX: &str = "/api/v1/effective";
@@ -187,7 +186,6 @@ async fn read_value<'r>(
     } else if is_secret {
         reply::set_no_store(&mut response);
     }
-    reply::set_freshness_headers(&mut response, read.point());
     Ok((guarded, response))
 }
 
@@ -317,7 +315,7 @@ async fn read_view<'r>(
         && let Some(etag) = app.views.known_etag(&key).filter(is_current)
         && (format.masks_secrets || read.gets_secrets(namespace))
     {
-        let response = with_view_headers(reply::not_modified(), &key, &etag, read.point());
+        let response = with_view_headers(reply::not_modified(), &key, &etag);
         return Ok((read.guard_secrets(None)?, response));
     }
 
@@ -342,7 +340,7 @@ async fn read_view<'r>(
     } else {
         rendered.to_response(HeaderValue::from_static(representation.media_type()))
     };
-    Ok((guarded, with_view_headers(response, &key, &etag, read.point())))
+    Ok((guarded, with_view_headers(response, &key, &etag)))
 }
 
 /// Returns whether the view may differ from the one at log `index`: it has changed since, this node has not applied
@@ -505,12 +503,7 @@ fn view_inputs(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
     Ok(Digest::of(text.as_bytes()))
 }
 
-fn with_view_headers(
-    mut response: Response<Body>,
-    key: &ViewKey,
-    etag: &Digest,
-    read_point: ReadPoint,
-) -> Response<Body> {
+fn with_view_headers(mut response: Response<Body>, key: &ViewKey, etag: &Digest) -> Response<Body> {
     // A strong entity tag must identify one encoding, so clients that accept gzip get a weak tag. `If-None-Match`
     // matches both kinds.
     let tag = negotiate::format_etag(etag);
@@ -518,7 +511,6 @@ fn with_view_headers(
     response
         .headers_mut()
         .insert(VARY, HeaderValue::from_static("accept, accept-encoding"));
-    reply::set_freshness_headers(&mut response, read_point);
     response
 }
 

@@ -141,7 +141,6 @@ pub(super) async fn list(
     } else if with_values {
         reply::set_no_store(&mut response);
     }
-    reply::set_freshness_headers(&mut response, read.point());
     let fetched = if with_values {
         Fetched::UpTo(read.point().index)
     } else {
