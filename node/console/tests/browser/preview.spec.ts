@@ -353,7 +353,7 @@ test("Take back stays open with its reason while the rollout moves on", async ({
   await team.decide("promote", "bob");
   await expect(item).toContainText("dev/bob has asked to skip");
   await team.decide("promote", "ada");
-  await button(dialog, "Undo now").or(button(dialog, "I have checked it")).first().click();
+  await expect(button(dialog, "I have checked it")).toBeVisible();
   await expect(dialog).toContainText(/All applications.*value-1 → base/);
   await inspect(page, "take-back-changed");
   await button(dialog, "Abort instead").click();
