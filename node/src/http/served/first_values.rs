@@ -30,7 +30,7 @@ pub(super) fn require(app: &App, ctx: &RequestContext, namespace: &NamespacePath
         }
     }
     if first_values::may_omit_keys(&named) {
-        return refuse("the operator has yet to check its other ConfigSets");
+        return refuse("the operator has yet to check its other ConfigSets; see the status of its ConfigNamespace");
     }
     Ok(())
 }
