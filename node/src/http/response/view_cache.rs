@@ -71,6 +71,8 @@ pub(crate) struct RenderedView {
     pub(crate) has_secrets: bool,
     /// The view's revision when it was read, which may be newer than the revision in the cache key.
     pub(crate) revision: u64,
+    /// The log index of the newest version in the body. Only Azure's protocol sets it.
+    pub(crate) written_at: u64,
 }
 
 impl RenderedView {

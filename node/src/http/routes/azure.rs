@@ -106,12 +106,14 @@ async fn answer(
     let query = ctx.head().uri.query().unwrap_or("");
     // `inputs` is the cache key. All callers share the cache, so it names the query, and the revision and rollout view
     // of each namespace that the caller may read, and whether they get its secrets. `changed` is the highest change
-    // index among them.
-    let (mut inputs, mut changed) = (query.to_owned(), 0);
+    // index among them, and `published` the same without the switches of rollouts.
+    let (mut inputs, mut changed, mut published) = (query.to_owned(), 0, 0);
     let mut without_secrets = Vec::new();
     for view in read.views() {
         let (namespace, served) = (&*view.namespace, &view.served);
-        let index = served.adjust(current_index(app, namespace).await?);
+        let live = current_index(app, namespace).await?;
+        published = published.max(live.changed);
+        let index = served.adjust(live);
         changed = changed.max(index.changed);
         let reads_secrets = read.gets_secrets(namespace);
         without_secrets.extend((!reads_secrets).then_some(namespace));
@@ -145,10 +147,18 @@ async fn answer(
     }
     let response = conditional_response(ctx, &rendered, if is_list { LIST_TYPE } else { ITEM_TYPE })?;
 
-    // A poll for feature flags, a `HEAD` request and a 404 fetch no values.
-    let has_values =
-        rendered.status.is_success() && !query.contains(".appconfig.featureflag") && ctx.head().method == Method::GET;
-    let fetched = if has_values {
+    let has_values = match response.status() {
+        // A client that watches a sentinel key has loaded no other key since that one was written.
+        StatusCode::NOT_MODIFIED if !is_list => {
+            let running = read.served().newest_running(&app.reader.state().namespaces());
+            rendered.written_at >= running.unwrap_or(published)
+        }
+        // The client had the key, and learns of its deletion.
+        StatusCode::NOT_FOUND => ctx.headers().contains_key(IF_NONE_MATCH),
+        _ => true,
+    };
+    // A poll for feature flags and a `HEAD` request fetch no values.
+    let fetched = if has_values && !query.contains(".appconfig.featureflag") && ctx.head().method == Method::GET {
         Fetched::UpTo(rendered.revision)
     } else {
         Fetched::NoValues
@@ -315,6 +325,7 @@ struct KeyValueList<'l> {
 /// Renders `page` as the list for `list_query`, or without one as a single key-value.
 fn render(page: Page, list_query: Option<&str>, changed: u64, decryptor: &Decryptor) -> Result<RenderedView, Problem> {
     let (mut items, mut last_key, has_secrets) = (Vec::new(), None, !page.with_secrets.is_empty());
+    let mut written_at = 0;
     for (label, selection, rivals) in page.selections {
         let mut remainders = rivals.resolve(decryptor)?;
         for version in selection.versions {
@@ -323,6 +334,7 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, decryptor: &Decryp
             let Some(name) = nested::served_name(&version.key, &page.key_filter) else {
                 continue;
             };
+            written_at = written_at.max(version.position.index);
             let remainder = remainders.remove(&version.key).unwrap_or(Remainder::Whole);
             items.extend(KeyValue::new(name, &decryptor.decrypt(version)?, remainder, &label));
         }
@@ -364,6 +376,7 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, decryptor: &Decryp
 
     Ok(RenderedView {
         revision: page.revision,
+        written_at,
         ..rendered
     })
 }

@@ -271,6 +271,14 @@ impl Served {
             .count()
     }
 
+    /// Returns the log index of the newest change that is being rolled out to the caller, or 0 if they get none.
+    /// `None` if no rollout has unfinished changes for them.
+    pub(crate) fn newest_running(&self, namespaces: &Namespaces) -> Option<u64> {
+        let changes = &namespaces.get(self.owner.as_ref()?)?.active_rollout()?.changes;
+        let newest = changes.iter().rfind(|it| self.attempt > 0 && it.is_running());
+        (!changes.is_empty()).then(|| newest.map_or(0, |it| it.index))
+    }
+
     /// Raises `index` to the log index at which a rollout last switched the caller's view. The result therefore rises
     /// with every change of what the caller is served.
     pub(crate) fn adjust(&self, index: ViewIndex) -> ViewIndex {

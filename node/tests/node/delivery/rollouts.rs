@@ -11,6 +11,7 @@ mod observations;
 mod outcomes;
 mod reads;
 mod restarts;
+mod sentinels;
 mod settings;
 mod undo;
 mod urgent;

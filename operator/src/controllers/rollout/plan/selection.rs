@@ -25,7 +25,7 @@ use crate::controllers::rollout::model::observed::Observed;
 const MAX_TERMINATION: SignedDuration = SignedDuration::from_mins(1);
 pub(super) const UNKNOWN_POD_HINT: &str = "A pod must poll or watch, or its stage needs restart: true. It must read with \
     its ServiceAccount token or from its own address. Behind a proxy or service mesh, use the token, or select readers \
-    instead of pods";
+    instead of pods. An Azure client must watch all keys, unless the change includes its sentinel key";
 
 /// Returns the pods that the stages so far should have. Selected pods stay while they exist; new ones are healthy readers
 /// if there are any, so that a failure can be blamed on the change.
