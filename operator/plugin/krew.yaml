@@ -4,7 +4,7 @@ kind: Plugin
 metadata:
   name: confman
 spec:
-  version: v0.10.0
+  version: v0.11.0
   shortDescription: Review and publish governed configuration
   description: |
     Confman is a configuration store in which nobody publishes alone. This plugin asks for changes, shows what others ask for,
