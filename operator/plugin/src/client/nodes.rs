@@ -208,15 +208,10 @@ impl NodeConnection {
         keys.map_err(|error| self.to_failure("list the API keys, which needs the role admin", &error))
     }
 
-    /// Lists `top` and the namespaces below it. A node that cannot select them lists all, so the caller must filter too.
+    /// Lists `top` and the namespaces below it.
     pub(crate) async fn list_namespaces_within(&self, top: &NamespacePath) -> Result<Vec<NamespaceView>, ClientError> {
         let within = collect_pages(async |paging| self.client.list_namespaces_within(top, &paging).await);
-        match Box::pin(within).await {
-            Err(error) if error.problem().is_some_and(|problem| problem.status == 400) => {
-                Box::pin(collect_pages(async |paging| self.client.list_namespaces(&paging).await)).await
-            }
-            listed => listed,
-        }
+        Box::pin(within).await
     }
 
     /// Whether `namespace` has or has had `key`. A `PublishRequest` may delete only such a key.

@@ -5,7 +5,6 @@
 mod admission;
 mod argo_cd;
 mod bindings;
-mod collisions;
 mod deploys;
 mod finding;
 mod folders;
@@ -18,9 +17,7 @@ mod namespace;
 mod rbac;
 mod rollouts;
 mod schemas;
-mod secret_readers;
 mod storage;
-mod stricter_defaults;
 mod tls;
 mod workloads;
 
@@ -110,17 +107,13 @@ async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanClust
     };
     let nodes = NodeConnection::for_cluster(connection, cluster, None).await;
     let reached = nodes.as_ref().ok();
-    let (health, mut identity, secret_readers, collisions, storage, from_list) = tokio::join!(
+    let (health, identity, storage, from_list) = tokio::join!(
         Box::pin(health::check(reached, cluster)),
         Box::pin(identity::check(nodes.as_ref(), cluster)),
-        Box::pin(secret_readers::check(reached, cluster)),
-        Box::pin(collisions::check(reached, cluster)),
         Box::pin(storage::check(reached)),
         Box::pin(check_with_namespaces(reached, cluster)),
     );
     let [inheritance, tls, rollouts, schemas] = from_list;
-    identity.extend(secret_readers);
-    identity.extend(collisions);
     [health, identity, inheritance, storage, tls, rollouts, schemas]
 }
 

@@ -33,8 +33,7 @@ pub(crate) async fn run(options: &Options, args: &Tree) -> Result<(), Failure> {
     let keys = collect_pages(async |paging| nodes.client.list_keys(&root, &below, &paging).await);
     let namespaces = nodes.list_namespaces_within(&root);
     let (keys, namespaces) = tokio::try_join!(Box::pin(keys), Box::pin(namespaces)).map_err(failed)?;
-    let paths = namespaces.iter().map(|namespace| &namespace.path);
-    let paths: Vec<_> = paths.filter(|path| **path == root || path.is_below(&root)).collect();
+    let paths: Vec<_> = namespaces.iter().map(|namespace| &namespace.path).collect();
     let mut branches: BTreeMap<String, Vec<&KeyView>> =
         paths.iter().map(|path| (path.to_string(), Vec::new())).collect();
     for key in &keys {

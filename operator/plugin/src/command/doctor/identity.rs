@@ -23,7 +23,6 @@ pub(super) async fn check(nodes: Result<&NodeConnection, &Failure>, cluster: &Co
         findings.push(Finding::warning("review-off", message).with_fix(fix));
     }
     findings.extend(check_settings(cluster));
-    findings.extend(Box::pin(super::stricter_defaults::check(nodes.ok(), cluster)).await);
     findings
 }
 

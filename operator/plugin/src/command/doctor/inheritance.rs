@@ -9,7 +9,6 @@ use serde_json::json;
 
 use super::finding::Finding;
 use crate::client::nodes::NodeConnection;
-use crate::objects::deploys::find_deploying_ancestor;
 use crate::output::suggestion::shell_quote;
 
 pub(super) const CHECK_NAME: &str = "protect-inherited";
@@ -56,25 +55,6 @@ fn check_namespaces(namespaces: &[NamespaceView]) -> Vec<Finding> {
         findings.push(Finding::ok(CHECK_NAME, message));
     }
     findings
-}
-
-/// The namespaces whose rules an ancestor can bypass only until cluster version 10 changes the default.
-pub(super) fn find_newly_protected(namespaces: &[NamespaceView]) -> Vec<&NamespacePath> {
-    let readable = with_effective_settings(namespaces);
-    let mut paths = Vec::new();
-    for (path, (view, effective)) in &readable {
-        let is_off_by_default =
-            effective.protect_inherited == Some(false) && effective.workflow.protect_inherited.is_none();
-        let has_rules =
-            !view.settings.governance.review_rules.approvers.is_empty() && !effective.inherits_from.is_empty();
-        if is_off_by_default
-            && (has_rules || protection_gap(view, effective, &readable).is_some())
-            && find_deploying_ancestor(namespaces, path).is_none()
-        {
-            paths.push(*path);
-        }
-    }
-    paths
 }
 
 /// Warns about each namespace whose rules an inherited value could bypass. Skips the descendants of a reported
@@ -211,17 +191,5 @@ mod tests {
     fn unreadable_ancestor_warns() {
         let found = messages(&[namespace("/strict", 2, &json!({}))]);
         assert!(found[0].contains("whose rules you cannot read"), "{found:?}");
-    }
-
-    #[test]
-    fn only_stricter_namespaces_with_the_old_default_become_protected() {
-        let opted_out = json!({"workflow": {"requireApproval": true, "minApprovers": 2, "protectInherited": false}});
-        let namespaces = [
-            namespace("/", 1, &json!({})),
-            namespace("/opted-out", 2, &opted_out),
-            namespace("/same", 1, &json!({})),
-            namespace("/strict", 2, &json!({})),
-        ];
-        assert_eq!(json!(find_newly_protected(&namespaces)), json!(["/strict"]));
     }
 }

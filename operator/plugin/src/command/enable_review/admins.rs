@@ -10,7 +10,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;
 use crate::objects::json_patch::{JsonPatch, add, set_annotation};
 
-/// Not the plugin's default, under which the operator of 0.9 would turn review on at once.
+/// Not the plugin's default: in a stored `ConfmanCluster`, that manager of `spec.rootAdmins` turns review on at once.
 const FIELD_MANAGER: &str = "kubectl-confman-enable-review";
 const NAME_PEOPLE: &str = "Name personal logins, as `kubectl auth whoami` prints them for each person: --admins ada,bob. \
      If everyone shares one kubeconfig, first give two people their own";
