@@ -5,9 +5,9 @@ use confman_api::cluster_version::MIN_SERVING_VERSION;
 use confman_crds::ConfmanCluster;
 
 /// The major and minor version of the first release that supports the floor. A node's status names only its release.
-const FIRST_RELEASE: (u64, u64) = (0, 9);
+const FIRST_RELEASE: (u64, u64) = (0, 10);
 
-/// The major and minor version of a node's `release`, such as `0.9.1`.
+/// The major and minor version of a node's `release`, such as `0.10.1`.
 pub(crate) fn parse_release(release: &str) -> Option<(u64, u64)> {
     let mut numbers = release.split('.').map(|number| number.parse().ok());
     Some((numbers.next()??, numbers.next()??))

@@ -2,7 +2,6 @@
 //! not if it went with its CRD, or has not come back to a restored or adopted cluster.
 
 use confman_api::client::OperatorClient;
-use confman_api::cluster_version::Feature;
 use confman_api::ids::{Period, Timestamp};
 use confman_api::internal::ReleaseNamespace;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
@@ -24,10 +23,6 @@ pub(crate) async fn with_grace(
     context: &Context,
 ) -> Result<ReleaseNamespace, Error> {
     let ReleaseNamespace { path, claim, grace: _ } = release;
-    // The version in the cluster's status is absent after an outage.
-    let status = client.get_governance_status().await;
-    let version = status.map_err(Error::node("read the cluster version"))?.cluster_version;
-
     let object = (claim.kubernetes_namespace.as_str(), claim.name.as_str());
     let namespaces = client.list_namespaces_for_object(path, object).await;
     let namespaces = namespaces.map_err(Error::node("read the namespace of a missing object"))?;
@@ -40,7 +35,7 @@ pub(crate) async fn with_grace(
     let has_same_crd = crd
         .zip(declared_at)
         .is_some_and(|(crd, time)| has_lasted_since(&crd.metadata, time));
-    let ends = version >= Feature::EndedGrants.version() && has_same_crd && !awaits_objects(cluster);
+    let ends = has_same_crd && !awaits_objects(cluster);
     Ok(ReleaseNamespace {
         grace: ends.then_some(GRACE),
         ..release.clone()

@@ -8,7 +8,7 @@ mod tests;
 
 /// The lowest cluster version at which this release serves. Below it, nodes only replay their logs and raise the
 /// version, so nothing but apply needs to know the older rules.
-pub const MIN_SERVING_VERSION: u16 = 9;
+pub const MIN_SERVING_VERSION: u16 = 10;
 
 /// A set of commands or rules that applies from one cluster version on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -149,16 +149,10 @@ pub enum Feature {
     MergedKeys,
     /// A change cannot break a file that parses, or a format that is in use.
     RefusedBreaks,
-    /// A schema that misspells a check cannot be bound.
-    SpeltChecks,
     /// One request can delete a namespace with everything below it.
     RecursiveDeletion,
     /// Revoking an API key outdates the open requests that grant it a role.
     RevokedGrants,
-    /// A role can have an end date.
-    TemporaryRoles,
-    /// A namespace can stop inheriting roles, and keep its values, schemas and workflow.
-    OwnRoles,
     /// The audit log records what applications got without a second person, such as a hand edit of a `ConfigMap`.
     AuditedExceptions,
     /// The roles of a parent need no approval on account of unused descendants that its creator has just created.
@@ -233,11 +227,8 @@ impl Feature {
             | Self::RetainedCopies
             | Self::MergedKeys
             | Self::RefusedBreaks
-            | Self::SpeltChecks
             | Self::RecursiveDeletion
             | Self::RevokedGrants
-            | Self::TemporaryRoles
-            | Self::OwnRoles
             | Self::AuditedExceptions
             | Self::TreesInAnyOrder
             | Self::InheritedAtSource => 10,

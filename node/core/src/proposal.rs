@@ -5,10 +5,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::access::Role;
 use crate::api_key::ApiKeyRecord;
 use crate::cluster::FIRST_VERSION;
-use crate::cluster_version::{Feature, MIN_SERVING_VERSION};
+use crate::cluster_version::MIN_SERVING_VERSION;
 use crate::digest::Digest;
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Period, Timestamp};
@@ -156,29 +155,8 @@ impl Command {
         match self {
             Self::RaiseClusterVersion(_) => FIRST_VERSION,
             Self::InitialiseCluster(command) => command.starting_cluster_version().max(MIN_SERVING_VERSION),
-            Self::ReleaseNamespace(command) if command.grace.is_some() => Feature::EndedGrants.version(),
-            Self::RecordManualChange(_) => Feature::AuditedExceptions.version(),
-            Self::DeleteNamespace(command) if command.is_recursive => Feature::RecursiveDeletion.version(),
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => crate::cluster::NEWEST_VERSION + 1,
-            Self::DeclareNamespace(DeclareNamespace { settings, .. })
-            | Self::PutNamespace(PutNamespace { settings, .. })
-                if !settings.governance.temporary_roles.is_empty() =>
-            {
-                Feature::TemporaryRoles.version()
-            }
-            Self::DeclareNamespace(DeclareNamespace { settings, .. })
-            | Self::PutNamespace(PutNamespace { settings, .. })
-                if !settings.governance.inherit_roles =>
-            {
-                Feature::OwnRoles.version()
-            }
-            Self::DeclareNamespace(DeclareNamespace { settings, .. })
-            | Self::PutNamespace(PutNamespace { settings, .. })
-                if settings.governance.roles.contains_key(&Role::SecretReader) =>
-            {
-                Feature::SecretReaders.version()
-            }
 
             // No wildcard, so that a new command does not compile until its version is decided.
             Self::SetIdentity(_)
@@ -230,6 +208,7 @@ impl Command {
             | Self::RecoverAdmins(_)
             | Self::MoveRollout(_)
             | Self::DecideRollout(_)
+            | Self::RecordManualChange(_)
             | Self::UndoWrite(_) => MIN_SERVING_VERSION,
         }
     }

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::access::{Action, Role};
+use crate::access::Role;
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
 use crate::identity::{ANONYMOUS_REALM, CERTIFICATE_REALM, Identity};
-use crate::namespace::{ConfigNamespace, RoleAssignments, is_authorized, iter_lineage, role_chain};
+use crate::namespace::{ConfigNamespace, RoleAssignments, iter_lineage, role_chain};
 use crate::principal::{Actor, Principal, PrincipalKind};
 
 /// Returns whether a caller gets the secrets in the view of the first namespace of `lineage`: with `secretReader`, or as
@@ -18,9 +18,6 @@ pub fn may_read_secrets<'a>(
     login: &Actor,
     person: &Actor,
 ) -> bool {
-    if !cluster.has(Feature::SecretReaders) {
-        return is_authorized(lineage, person, Action::ReadPublished);
-    }
     if login.principal.realm == ANONYMOUS_REALM {
         return false;
     }

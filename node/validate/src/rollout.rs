@@ -327,7 +327,7 @@ impl Validator {
                     rollout.earlier_values(has),
                     rollout.earlier_values(|it| batch.contains(&it.index) || has(it)),
                 );
-                if let Some(violation) = self.first_new_violation(view, namespace, Some(before), after)? {
+                if let Some(violation) = self.first_new_violation(view, namespace, before, after)? {
                     return Ok(Some(format!(
                         "in {namespace}, {violation}. Undo or revert the withheld change, publish a fix, or retry it"
                     )));
@@ -338,11 +338,11 @@ impl Validator {
     }
 
     /// Describes a violation that the view of `namespace` has with `after`, but neither with `before` nor when live.
-    pub fn first_new_violation<V: RolloutSnapshot>(
+    fn first_new_violation<V: RolloutSnapshot>(
         &self,
         view: &V,
         namespace: &NamespacePath,
-        before: Option<EarlierValues>,
+        before: EarlierValues,
         after: EarlierValues,
     ) -> Result<Option<String>, ValidationError<V::Error>> {
         let active = self.active_schemas(view, namespace)?;
@@ -356,7 +356,7 @@ impl Validator {
             view.with_earlier_values::<Result<_, ValidationError<V::Error>>>(earlier, validate)
         };
         let mut found = violations(Some(after))?;
-        for earlier in [before, None] {
+        for earlier in [Some(before), None] {
             if !found.is_empty() {
                 remove_known(&mut found, &violations(earlier)?);
             }

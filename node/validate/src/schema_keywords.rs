@@ -1,6 +1,6 @@
 //! Tells those who bind a schema which of its keywords would not check what they seem to.
 
-use confman_core::cluster_version::{BindingVersion, Feature};
+use confman_core::cluster_version::BindingVersion;
 use confman_core::effect::Edit;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
@@ -141,7 +141,7 @@ impl Validator {
             },
         };
         let compiled = compiled.meaning_at(BindingVersion(Some(self.host.cluster_version())));
-        let is_misspelt = !compiled.misspellings().is_empty() && view.has(Feature::SpeltChecks)?;
+        let is_misspelt = !compiled.misspellings().is_empty();
         let rejection = match compiled.content_error() {
             Some(error) => invalid_schema_rejection(error),
             None if is_misspelt => Rejection::InvalidField {

@@ -30,7 +30,6 @@ mod unsettled;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use confman_core::cluster_version::Feature;
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -181,14 +180,12 @@ impl Validator {
             Some(WarningMode::Deny) => false,
             None => true,
         };
-        if only_breaks {
-            let is_checked = self.refuses_breaks && view.has(Feature::RefusedBreaks)?;
-            if !is_checked
+        if only_breaks
+            && (!self.refuses_breaks
                 || intent.delivery == Delivery::Activation
-                || !self.may_break_readers(view, namespace, values)?
-            {
-                return Ok(());
-            }
+                || !self.may_break_readers(view, namespace, values)?)
+        {
+            return Ok(());
         }
         // Finding the warnings can be slow, so the caller must repeat this with the full validator.
         if self.is_inline {
@@ -323,9 +320,7 @@ impl Validator {
 
         let unrenderable = rendering::render_warnings(view, effect, &puts, &deleted, may_read, scope.only_breaks)?;
         warnings.extend(unrenderable);
-        if view.has(Feature::MergedKeys)? {
-            warnings.extend(self.collision_warnings(view, effect, &puts, may_read)?);
-        }
+        warnings.extend(self.collision_warnings(view, effect, &puts, may_read)?);
         Ok(warnings)
     }
 

@@ -1,4 +1,4 @@
-//! This build offers the interface of 0.9.0 and later, and reads the data of every release, as recorded in
+//! This build offers the interface of every release that supports the floor, and reads the data of every release, as recorded in
 //! `e2e/testdata`.
 
 mod audit_exports;

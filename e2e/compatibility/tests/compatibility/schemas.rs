@@ -26,13 +26,6 @@ const INHERITED: [&str; 2] = [
     "/minApprovers/default was 1 and is null",
     "/requireApproval/default was true and is null",
 ];
-/// Chart values that are now on where their API exists, which the upgrade steps say.
-const DETECTED: [&str; 2] = [
-    r#"/prometheusRule/enabled was false and is "auto""#,
-    r#"/serviceMonitor/enabled was false and is "auto""#,
-];
-/// The digest that chose between the two forms of a namespace's rollout settings, of which only the fields remain.
-const REMOVED_DIGEST: &str = "/NamespaceSettings/properties/safeguardsDigest was ";
 /// A pattern that has become more permissive: the URL may have a path prefix.
 const WIDENED_PATTERN: &str = "/consoleUrl/pattern was ";
 const UPPER_BOUNDS: [&str; 4] = ["maximum", "maxLength", "maxItems", "maxProperties"];
@@ -170,8 +163,6 @@ fn assert_compatible(baselines: &[Release], path: &str, pointer: &str) -> anyhow
             let current = serde_yaml::from_slice(&std::fs::read(format!("{REPOSITORY}/{file}"))?)?;
             let mut breaks = Comparison::of(&released, &current, pointer);
             breaks.retain(|difference| !INHERITED.iter().any(|end| difference.ends_with(end)));
-            breaks.retain(|difference| !DETECTED.contains(&difference.as_str()));
-            breaks.retain(|difference| !difference.contains(REMOVED_DIGEST));
             breaks.retain(|difference| !difference.contains(WIDENED_PATTERN));
             assert_eq!(breaks, [""; 0], "{file} of release {}", release.version);
         }

@@ -212,12 +212,7 @@ impl Client {
         namespace: &NamespacePath,
         query: &AuditQuery,
     ) -> Result<AuditExport, ClientError> {
-        // Without these parameters, a node of 0.9 hides some kinds of events.
-        let query = query
-            .add_to_query(self.read_query())
-            .with_flag("full", true)
-            .with_flag("allTimes", true)
-            .with_flag("allRequests", true);
+        let query = query.add_to_query(self.read_query());
         let mut request = self.read_request(query.into_path(&resource_path("audit", namespace)));
         request.headers.push(("accept", "application/x-ndjson".to_owned()));
         // A full export can take arbitrarily long, so the body has no overall timeout.

@@ -33,7 +33,7 @@ impl Client {
             .await
     }
 
-    /// Like [`Self::list_namespaces`], for `top` and those below it. Nodes before 0.10.0 refuse this with a 400.
+    /// Like [`Self::list_namespaces`], for `top` and those below it.
     pub async fn list_namespaces_within(
         &self,
         top: &NamespacePath,
@@ -88,8 +88,7 @@ impl Client {
     /// Lists what a recursive deletion of `namespace` would end, or fails as that would.
     pub async fn plan_recursive_deletion(&self, namespace: &NamespacePath) -> Result<SubtreeView, ClientError> {
         let path = subresource_path(namespace, ALL_SETTINGS) + "?recursive=true&dryRun=true";
-        // A node before 0.10.0 ignores both parameters. No namespace has the revision 0, so it deletes nothing either.
-        let request = self.write_request(Method::DELETE, path).with_expected_revision(Some(0));
+        let request = self.write_request(Method::DELETE, path);
         self.send_write(&request).await
     }
 

@@ -126,8 +126,7 @@ mod tests {
     #[test]
     fn rollout_is_sent_only_as_a_field() {
         let rollout = json!({"stages": [{"name": "canary", "zones": 2}]});
-        let current = json!({"quota": 3, "governance": {}, "rollout": rollout, "safeguardsDigest": "read",
-            "labels": {"confman.io/safeguards": json!({"rollout": rollout}).to_string()}});
+        let current = json!({"quota": 3, "governance": {}, "rollout": rollout});
         let shown: SettingsDocument = tolerant::from_slice(current.to_string().as_bytes()).expect("settings");
         let mut wanted = shown.into_shown();
         let send = |wanted: &NamespaceSettings| {

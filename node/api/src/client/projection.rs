@@ -37,20 +37,7 @@ impl OperatorClient {
     ///
     /// Fails with 403 if the namespace is not projected, and with 413 if the values do not fit in a `ConfigMap`.
     pub async fn get_projection(&self, query: &ProjectionQuery) -> Result<Projection, ClientError> {
-        self.get_projection_without(query, &[]).await
-    }
-
-    /// Like [`Self::get_projection`], leaving out the changes at the log `indexes`. Fails with 406 if the result would
-    /// violate a schema.
-    pub async fn get_projection_without(
-        &self,
-        query: &ProjectionQuery,
-        indexes: &[u64],
-    ) -> Result<Projection, ClientError> {
-        let without: Vec<_> = indexes.iter().map(u64::to_string).collect();
-        let without = (!without.is_empty()).then(|| format!("&without={}", without.join(",")));
-        let without = without.unwrap_or_default();
-        self.get(format!("{}{without}", projection_path(query))).await
+        self.get(projection_path(query)).await
     }
 
     /// Like [`Self::get_projection`], for a stage of the namespace's own rollout: the last good view plus `changes`.

@@ -338,7 +338,6 @@ pub(super) const PROJECTION_PARAMS: &[Parameter] = &[
         "folder",
         "renders only the nested keys below this folder, without its name",
     ),
-    parameter("without", "log indexes of failed changes to leave out, comma-separated"),
     parameter(
         "revision",
         "renders a stage of the namespace's rollout; null unless that has this revision",

@@ -152,8 +152,7 @@ export function AuditPage(): ReactNode {
     mutationFn: async () => {
       const params = {
         path,
-        // `kubectl confman ui` also serves this console for nodes of 0.9, which hide events without these flags.
-        query: { ...filter, key: keyParameter(parameters), full: "true", allTimes: "true", allRequests: "true" },
+        query: { ...filter, key: keyParameter(parameters) },
         header: { Accept: "application/x-ndjson" },
       };
       const exported = await dataOf(api.GET("/api/v1/audit/{path}", { params, parseAs: "blob" }));

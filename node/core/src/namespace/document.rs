@@ -1,7 +1,6 @@
 //! The settings of a namespace as the public API shows and accepts them, with the rollout settings as fields.
 //!
-//! Rollout settings are stored in a label, which the document leaves out. A document that a node of 0.9 showed also has
-//! the label and a digest, and is accepted only while both forms say the same.
+//! Rollout settings are stored in a label, which the document leaves out, and which a request must not have.
 
 use std::collections::BTreeMap;
 
@@ -46,11 +45,6 @@ pub struct SettingsDocument {
     #[serde(default, skip_serializing_if = "Value::is_null")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<crate::rollout_settings::WatchRules>, inline))]
     watch: Value,
-    // Serialized again, or the client would restore it as an unknown member. To a node of 0.9, the digest without the
-    // label means that the rollout settings are removed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(ignore))]
-    safeguards_digest: Option<String>,
 }
 
 impl From<&NamespaceSettings> for SettingsDocument {
@@ -67,7 +61,6 @@ impl From<&NamespaceSettings> for SettingsDocument {
             rollout: fields["rollout"].take(),
             rollouts: fields["rollouts"].take(),
             watch: fields["watch"].take(),
-            safeguards_digest: None,
         }
     }
 }
@@ -96,16 +89,8 @@ impl SettingsDocument {
             watch: self.watch.take(),
         };
         let fields = unchecked.parse()?;
-        let forms_agree = match self.labels.get(SAFEGUARDS_LABEL) {
-            Some(label) => serde_json::from_str::<UncheckedRolloutSettings>(label)
-                .is_ok_and(|in_label| in_label.parse().is_ok_and(|in_label| in_label == fields)),
-            None => self.safeguards_digest.is_none() || fields.is_empty(),
-        };
-        if !forms_agree {
-            let detail = format!(
-                "set the fields rollout, rollouts and watch, and send neither the label {SAFEGUARDS_LABEL} nor \
-                 safeguardsDigest"
-            );
+        if self.labels.contains_key(SAFEGUARDS_LABEL) {
+            let detail = format!("set the fields rollout, rollouts and watch, and not the label {SAFEGUARDS_LABEL}");
             return Err(InvalidRolloutSettings::new("labels", detail));
         }
         let mut settings = self.into_shown();

@@ -2,8 +2,6 @@
 
 use confman_core::access::{Action, Role, allows};
 use confman_core::api_key::{ApiKeyRecord, KeyScope};
-use confman_core::cluster::ClusterRecord;
-use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
 use confman_core::namespace::{ConfigNamespace, Governance, is_authorized};
 use confman_core::outcome::Rejection;
@@ -163,38 +161,20 @@ fn role_inheritance_matches_table() {
 
 #[test]
 fn secrets_need_secret_reader_or_a_machine_with_viewer() {
-    let version = Feature::SecretReaders.version();
-    for (holder, version, location, expected) in [
-        ("zoe", version, GrantLocation::Parent, "-S---"),
-        ("key:app", version, GrantLocation::Parent, "VS---"),
-        ("serviceaccount:ci/bot", version, GrantLocation::Own, "VS---"),
-        ("user:anonymous/anonymous", version, GrantLocation::Own, "-----"),
-        ("key:app", version, GrantLocation::RootCut, "-----"),
-        ("zoe", version - 1, GrantLocation::Parent, "VSEPA"),
+    for (holder, location, expected) in [
+        ("zoe", GrantLocation::Parent, "-S---"),
+        ("key:app", GrantLocation::Parent, "VS---"),
+        ("serviceaccount:ci/bot", GrantLocation::Own, "VS---"),
+        ("user:anonymous/anonymous", GrantLocation::Own, "-----"),
+        ("key:app", GrantLocation::RootCut, "-----"),
     ] {
         let actor = Actor::new(subject(holder));
         let reads_secrets = |role: Role| {
             let world = world(location, role, holder);
-            let mut cluster = ClusterRecord::clone(&world.cluster());
-            cluster.version = version;
-            may_read_secrets(&cluster, &lineage(&world), &actor, &actor)
+            may_read_secrets(&world.cluster(), &lineage(&world), &actor, &actor)
         };
-        assert_eq!(
-            letters(reads_secrets),
-            expected,
-            "{holder} at version {version}, {location:?}"
-        );
+        assert_eq!(letters(reads_secrets), expected, "{holder}, {location:?}");
     }
-}
-
-#[test]
-fn secret_reader_is_not_proposed_before_its_cluster_version() {
-    let needed = |role: Role| {
-        let command = put_namespace_command("root", "/a", settings(governance(&[(role, &["zoe"])])));
-        command.min_cluster_version()
-    };
-    assert_eq!(needed(Role::SecretReader), Feature::SecretReaders.version());
-    assert!(needed(Role::Viewer) < Feature::SecretReaders.version());
 }
 
 #[test]

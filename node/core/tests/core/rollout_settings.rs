@@ -81,37 +81,19 @@ fn requested(document: Value) -> Result<NamespaceSettings, InvalidRolloutSetting
 }
 
 #[test]
-fn label_or_digest_in_a_request_must_agree_with_the_fields() {
-    let (old, new) = (Some("old"), Some("new"));
-    for (has_digest, label, field, expected) in [
-        (false, None, new, Ok(new)),
-        (false, None, None, Ok(None)),
-        (false, old, old, Ok(old)),
-        (false, old, None, Err("labels")),
-        (false, old, new, Err("labels")),
-        (true, old, old, Ok(old)),
-        (true, None, None, Ok(None)),
-        (true, old, new, Err("labels")),
-        (true, None, old, Err("labels")),
-        (true, old, None, Err("labels")),
-    ] {
-        let mut document = json!({"governance": {}});
-        if has_digest {
-            document["safeguardsDigest"] = json!("read");
-        }
-        if let Some(name) = label {
-            document["labels"] = json!(labelled(&stage(name)).labels);
-        }
-        if let Some(name) = field {
-            document["rollout"] = stage(name)["rollout"].take();
-        }
-        let result = requested(document.clone()).map(|settings| settings.rollout_settings().rollout);
-        let found = match &result {
-            Ok(rollout) => Ok(rollout.as_ref().map(|rules| rules.stages[0].name.as_str())),
-            Err(error) => Err(error.field.as_str()),
-        };
-        assert_eq!(found, expected, "{document}");
-    }
+fn request_has_rollout_settings_only_as_fields() {
+    let mut document = json!({"governance": {}, "rollout": stage("canary")["rollout"]});
+    let settings = requested(document.clone()).expect("settings");
+    assert_eq!(
+        settings.rollout_settings(),
+        labelled(&stage("canary")).rollout_settings()
+    );
+
+    document["labels"] = json!(labelled(&stage("canary")).labels);
+    assert_eq!(
+        requested(document).expect_err("it has the label").field.as_str(),
+        "labels"
+    );
 }
 
 #[test]

@@ -29,10 +29,8 @@ fn parse_members(json: &str) -> Option<Members> {
 
 impl Member {
     /// Returns the members, if this is an object that others can join.
-    fn open(&mut self, merges: bool) -> Option<&mut Folder> {
-        if let Self::Value(json) = self
-            && merges
-        {
+    fn open(&mut self) -> Option<&mut Folder> {
+        if let Self::Value(json) = self {
             let members = parse_members(json)?.into_iter();
             *self = Self::Folder(
                 members
@@ -57,12 +55,11 @@ pub fn render_flat<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> String {
 
 /// Renders the key `db/url` as the member `url` of the object `db`. An entry wins its place from those that follow it.
 ///
-/// If `db` is a key too, and an object, the two merge. If it is none, or without `merges`, the loser becomes a member
-/// `db/url` or `db/`.
-pub fn render_nested<'e>(entries: impl IntoIterator<Item = Entry<'e>>, merges: bool) -> String {
+/// If `db` is a key too, and an object, the two merge. If it is none, the loser becomes a member `db/url` or `db/`.
+pub fn render_nested<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> String {
     let mut root = Folder::new();
     for (key, value) in entries {
-        insert(&mut root, key.as_str(), value, MAX_LEVELS, merges);
+        insert(&mut root, key.as_str(), value, MAX_LEVELS);
     }
     render_folder(&root, "") + "\n"
 }
@@ -106,29 +103,29 @@ fn names_below<'k>(outer: &ConfigKey, inner: &'k ConfigKey) -> impl Iterator<Ite
     rest.unwrap_or_default().split(FOLDER_SEPARATOR).skip(1)
 }
 
-fn insert(folder: &mut Folder, path: &str, value: &ConfigValue, levels: usize, merges: bool) {
+fn insert(folder: &mut Folder, path: &str, value: &ConfigValue, levels: usize) {
     if let Some((name, rest)) = path.split_once(FOLDER_SEPARATOR).filter(|_| levels > 1) {
         let member = folder.entry(name.to_owned());
-        if let Some(inner) = member.or_insert_with(|| Member::Folder(Folder::new())).open(merges) {
-            return insert(inner, rest, value, levels - 1, merges);
+        if let Some(inner) = member.or_insert_with(|| Member::Folder(Folder::new())).open() {
+            return insert(inner, rest, value, levels - 1);
         }
     }
 
     // Consul's clients mark a folder with an empty key of the folder's name and a slash.
     if !path.is_empty() || !value.canonical_bytes().is_empty() {
-        place(folder, to_shown(path).into_owned(), value.to_json_text(), merges);
+        place(folder, to_shown(path).into_owned(), value.to_json_text());
     }
 }
 
 /// Adds `json` as the member `name`, unless the place is taken.
-fn place(folder: &mut Folder, mut name: String, json: String, merges: bool) {
+fn place(folder: &mut Folder, mut name: String, json: String) {
     // A name with a slash is no place, but where a loser stays readable.
-    if let Some(winner) = folder.get_mut(&name).filter(|_| merges && !name.contains('/')) {
+    if let Some(winner) = folder.get_mut(&name).filter(|_| !name.contains('/')) {
         let holds_keys = matches!(winner, Member::Folder(_));
         if let Some(members) = parse_members(&json) {
-            if let Some(inner) = winner.open(merges) {
+            if let Some(inner) = winner.open() {
                 for (name, member) in members {
-                    place(inner, name, member.get().to_owned(), merges);
+                    place(inner, name, member.get().to_owned());
                 }
             }
             return;
@@ -174,7 +171,7 @@ mod tests {
             Some((key, ConfigValue::from_json_text(&value.to_string()).ok()?))
         };
         let entries: Vec<_> = pairs.iter().map(|pair| parse(pair).expect("an entry")).collect();
-        let text = render_nested(entries.iter().map(|(key, value)| (key, value)), true);
+        let text = render_nested(entries.iter().map(|(key, value)| (key, value)));
         serde_json::from_str(&text).expect("JSON")
     }
 

@@ -1,14 +1,11 @@
 //! Resolves collisions between keys that want the same place, variable or file name. The winner is the one that Spring's
 //! readers get, so a response depends only on the values that are served.
 
-mod legacy;
-
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_core::cluster_version::Feature;
 use confman_core::entry::Version;
-use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::ids::ConfigKey;
 use confman_core::state::StateView as _;
 use confman_formats::write::object;
 use confman_store::{ReadError, SnapshotView};
@@ -25,7 +22,6 @@ pub(super) fn precedence(view: &SnapshotView<'_>, version: &Version) -> Result<u
 /// Within a namespace, the key with fewer slashes wins. Keys without a collision keep their order.
 pub(super) fn sort_winners_first(
     view: &SnapshotView<'_>,
-    layers: &[NamespacePath],
     versions: &mut [Version],
     name_of: impl Fn(&ConfigKey) -> Option<String>,
 ) -> Result<(), ReadError> {
@@ -37,11 +33,7 @@ pub(super) fn sort_winners_first(
     }
     let mut ranks = BTreeMap::<ConfigKey, usize>::new();
     for rivals in by_name.into_values().filter(|rivals| rivals.len() > 1) {
-        let ranked = if view.has(Feature::MergedKeys)? {
-            by_precedence(view, &rivals)?
-        } else {
-            legacy::by_age(view, layers, &rivals)?
-        };
+        let ranked = by_precedence(view, &rivals)?;
         ranks.extend(ranked.into_iter().enumerate().map(|(rank, key)| (key.clone(), rank)));
     }
     versions.sort_by_key(|version| ranks.get(&version.key).copied().unwrap_or(0));
@@ -62,13 +54,9 @@ fn by_precedence<'v>(view: &SnapshotView<'_>, rivals: &[&'v Version]) -> Result<
 }
 
 /// Like [`sort_winners_first`], for the places of a plain view, where `db` competes with `db/url`.
-pub(super) fn sort_for_nesting(
-    view: &SnapshotView<'_>,
-    layers: &[NamespacePath],
-    versions: &mut [Version],
-) -> Result<(), ReadError> {
+pub(super) fn sort_for_nesting(view: &SnapshotView<'_>, versions: &mut [Version]) -> Result<(), ReadError> {
     let keys: BTreeSet<_> = versions.iter().map(|version| version.key.to_string()).collect();
-    sort_winners_first(view, layers, versions, |key| {
+    sort_winners_first(view, versions, |key| {
         let outermost = key.folders().find(|folder| keys.contains(*folder));
         Some(outermost.unwrap_or(key.as_str()).to_owned())
     })
@@ -77,9 +65,6 @@ pub(super) fn sort_for_nesting(
 /// For formats that do not nest: takes out of each object the members that a key below it wins, so that no reader gets
 /// the loser. Secrets stay as they are.
 pub(super) fn remove_lost_members(view: &SnapshotView<'_>, versions: &mut [Version]) -> Result<(), ReadError> {
-    if !view.has(Feature::MergedKeys)? {
-        return Ok(());
-    }
     let positions: BTreeMap<&str, usize> = versions.iter().map(|it| it.key.as_str()).zip(0..).collect();
     let mut losses = Vec::new();
     for inner in &*versions {

@@ -19,11 +19,9 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::{Representation, ViewRepresentation};
 use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
-use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::state::StateView as _;
 use confman_formats::write::dotenv::{self, Dialect};
 use confman_formats::write::{Layout, object, properties};
 use confman_schema::SchemaSet;
@@ -392,12 +390,7 @@ async fn load_and_render(
         let page = if let Some(preview) = &query.preview {
             let mut page = preview.read_page(gate, query.after.as_ref(), query.budget)?;
             if let Ok((versions, _)) = &mut page {
-                sort_contested(
-                    gate.view,
-                    query.format,
-                    &view_layers(gate.view, &query.namespace),
-                    versions,
-                )?;
+                sort_contested(gate.view, query.format, versions)?;
             }
             page
         } else {
@@ -412,11 +405,10 @@ async fn load_and_render(
                 failed.extend(failure.map(|failure| (version.key.clone(), failure)));
             }
         }
-        let merges = gate.view.has(Feature::MergedKeys)?;
-        Ok((page, failed, view_revision(gate.view, &query.namespace)?, merges))
+        Ok((page, failed, view_revision(gate.view, &query.namespace)?))
     });
 
-    let (page, failed, revision, merges) = loaded.await?;
+    let (page, failed, revision) = loaded.await?;
     let (versions, next) = page?;
     let has_secrets = !view_format.masks_secrets && versions.iter().any(Version::is_secret);
     let suffix = cursor::index_suffix(changed);
@@ -442,7 +434,7 @@ async fn load_and_render(
 
         let bytes = large_work::json_bytes(versions.iter().filter_map(|version| version.value.as_ref()));
         let body = large_work::run(bytes, || {
-            render_view(&versions, &failed, &schemas, limit, next_cursor, view_format, merges)
+            render_view(&versions, &failed, &schemas, limit, next_cursor, view_format)
         })?;
 
         let content = Digest::of(masked.as_ref().map_or(body.as_slice(), String::as_bytes));
@@ -521,7 +513,7 @@ fn read_versions(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Vers
     let next = view.visit_effective_versions(&layers, query.after.as_ref(), &mut budget, |version| {
         versions.push(version);
     })?;
-    sort_contested(view, query.format, &layers, &mut versions)?;
+    sort_contested(view, query.format, &mut versions)?;
     Ok((versions, next))
 }
 
@@ -529,20 +521,15 @@ fn read_versions(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Vers
 ///
 /// In dotenv, `db.url` and `db-url` both become `db_url`; the order matters only for a partial file, since a complete
 /// one fails. In a plain document, the key `db` competes with the object that holds `db/url`.
-fn sort_contested(
-    view: &SnapshotView<'_>,
-    format: ViewFormat,
-    layers: &[NamespacePath],
-    versions: &mut [Version],
-) -> Result<(), ReadError> {
+fn sort_contested(view: &SnapshotView<'_>, format: ViewFormat, versions: &mut [Version]) -> Result<(), ReadError> {
     if !format.is_document() {
         remove_lost_members(view, versions)?;
     }
     if format.is_partial {
         let layout = Layout::Dotenv(format.dialect);
-        sort_winners_first(view, layers, versions, |key| layout.name_for_key(key).ok())?;
+        sort_winners_first(view, versions, |key| layout.name_for_key(key).ok())?;
     } else if format.is_plain && format.is_document() {
-        sort_for_nesting(view, layers, versions)?;
+        sort_for_nesting(view, versions)?;
     }
     Ok(())
 }
@@ -554,7 +541,6 @@ fn render_view(
     limit: usize,
     next_cursor: Option<String>,
     view_format: ViewFormat,
-    merges: bool,
 ) -> Result<Vec<u8>, Problem> {
     let document = || {
         let items = versions.iter().map(|version| {
@@ -575,10 +561,8 @@ fn render_view(
     };
 
     match view_format.representation {
-        ViewRepresentation::Json if view_format.is_plain => Ok(object::render_nested(values(), merges).into_bytes()),
-        ViewRepresentation::Yaml if view_format.is_plain => {
-            reply::to_yaml(object::render_nested(values(), merges).as_bytes())
-        }
+        ViewRepresentation::Json if view_format.is_plain => Ok(object::render_nested(values()).into_bytes()),
+        ViewRepresentation::Yaml if view_format.is_plain => reply::to_yaml(object::render_nested(values()).as_bytes()),
         ViewRepresentation::Json => document(),
         ViewRepresentation::Yaml => page_to_yaml(&document()?),
         ViewRepresentation::Dotenv => {

@@ -6,7 +6,6 @@
 
 mod folder;
 mod permanent;
-mod without;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -66,13 +65,11 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .transpose()?
         .unwrap_or_default();
 
-    let without = indexes_parameter(ctx, "without")?;
     let changes = indexes_parameter(ctx, "changes")?;
     let revision = ctx.parameter("revision").map(str::parse::<u64>).transpose();
     let revision = revision.map_err(|_| bad_parameter("revision", "must be a log index"))?;
-    match revision {
-        Some(_) => reject_parameters(ctx, &["without"], "cannot be combined with revision")?,
-        None => reject_parameters(ctx, &["changes"], "needs revision")?,
+    if revision.is_none() {
+        reject_parameters(ctx, &["changes"], "needs revision")?;
     }
 
     let read_point = app.read_barrier().await?;
@@ -83,7 +80,6 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         items: limits::VIEW_KEYS.value,
         bytes: limits::VIEW_BYTES.value,
     };
-    let validator = app.validator.clone();
     // The closure's outer error is a storage failure, and its inner one a refusal. `None` means that `revision` is
     // outdated.
     let read = app.read_blocking(move |view| {
@@ -94,9 +90,9 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             vec![namespace.clone()]
         };
 
-        // `served` names the keys that are rendered at an earlier version than the published one. With `revision`, the
+        // `earlier` names the keys that are rendered at an earlier version than the published one. With `revision`, the
         // view is the last good values plus the rollout's changes whose log indexes are in `changes`.
-        let served = if let Some(revision) = revision {
+        let earlier = if let Some(revision) = revision {
             let stored = view.stored_rollout(&namespace)?;
             let Some(rollout) = stored.filter(|rollout| rollout.revision == revision) else {
                 return Ok(Ok(None));
@@ -104,16 +100,6 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             Some(rollout.earlier_values(|change| changes.contains(&change.index)))
         } else {
             Served::for_projection(view.namespaces(), &namespace).earlier_values(view)?
-        };
-
-        // Only a rollout that the ledger has not adopted yet names log entries to leave out.
-        let earlier = if without.is_empty() {
-            served
-        } else {
-            match without::leave_out(view, &validator, (&namespace, &layers), served, &without)? {
-                Ok(earlier) => Some(earlier),
-                Err(problem) => return Ok(Err(problem)),
-            }
         };
 
         // Within this closure, `view` shows the keys in `earlier` at those versions. `None` means that the values
@@ -126,7 +112,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             // Several keys can map to the same file or variable name.
             if let Some(layout) = projection_layout(format) {
                 let name_of = |key: &ConfigKey| layout.name_for_key(&folder.inner_key(key)?).ok();
-                sort_winners_first(view, &layers, &mut versions, name_of)?;
+                sort_winners_first(view, &mut versions, name_of)?;
             }
             Ok(Some(versions))
         })?;

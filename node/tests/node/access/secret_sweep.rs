@@ -11,20 +11,18 @@ pub(crate) mod marker;
 pub(crate) mod world;
 
 use std::collections::BTreeSet;
-use std::process::Command;
 
 use confman_api::routes::{Access, Port, ROUTES, Route, RouteId};
 use confman_node::cli::dev::DevUsers;
 use confman_testing::seeds::{seeded_rng, seeds};
 use proptest::test_runner::TestRng;
 
-use self::callers::{Caller, Callers, HTTPS_PORT, Level, SECRET_READER};
+use self::callers::{Caller, Callers, HTTPS_PORT, Level};
 use self::cases::{Case, Phase, cases};
 use self::findings::Findings;
 use self::marker::has_marker;
 use self::world::{World, pick, shuffle};
 use crate::harness::cluster::{Cluster, NODE_BINARY, Settings};
-use crate::storage::recovery::start;
 
 struct Sweep {
     cluster: Cluster,
@@ -35,12 +33,12 @@ struct Sweep {
 }
 
 impl Sweep {
-    /// Grants the roles, except those named in `unknown_roles`, and stores the secrets.
-    async fn prepare(cluster: Cluster, admins: &DevUsers, seed: u64, unknown_roles: &[&str]) -> Self {
+    /// Grants the roles, and stores the secrets. With `leaks`, callers get more than the judge knows of.
+    async fn prepare(cluster: Cluster, admins: &DevUsers, seed: u64, leaks: bool) -> Self {
         let mut random = seeded_rng(seed);
         let mut world = Box::pin(World::create(&cluster.http_address(0), admins, &mut random)).await;
         let callers = Box::pin(Callers::log_in(&cluster, &world, admins, &mut random)).await;
-        Box::pin(callers.grant(&world, unknown_roles, &mut random)).await;
+        Box::pin(callers.grant(&world, leaks, &mut random)).await;
         Box::pin(world.write_values()).await;
 
         // Fills the caches while the late site's key is no secret yet.
@@ -102,8 +100,8 @@ impl Sweep {
 }
 
 /// Prepares a node that also has an HTTPS port, for client certificates.
-fn prepare_node(cluster_id: &str) -> Cluster {
-    let mut cluster = Cluster::prepare_with_id(Settings::nodes(1).direct_writes(), cluster_id);
+fn prepare_node() -> Cluster {
+    let mut cluster = Cluster::prepare_with_id(Settings::nodes(1).direct_writes(), &uuid::Uuid::new_v4().to_string());
     let address = cluster.address(0, HTTPS_PORT).to_string();
     let certificate = cluster.path("tls-0").display().to_string();
     cluster.set_binary_and_env(NODE_BINARY.as_ref(), "CONFMAN_HTTPS_ADDRESS", &address);
@@ -112,7 +110,7 @@ fn prepare_node(cluster_id: &str) -> Cluster {
 }
 
 pub(crate) async fn new_cluster() -> (Cluster, DevUsers) {
-    let mut cluster = prepare_node(&uuid::Uuid::new_v4().to_string());
+    let mut cluster = prepare_node();
     let admins = DevUsers::load(&cluster.path("")).expect("a key");
     cluster.start_node(0);
     let ready = cluster.ready(|body| {
@@ -123,32 +121,11 @@ pub(crate) async fn new_cluster() -> (Cluster, DevUsers) {
     (cluster, admins)
 }
 
-/// Opens the smaller volume recorded from 0.9.0. It stays at cluster version 9 during the rollback window of an hour.
-pub(crate) async fn cluster_at_version_9() -> (Cluster, DevUsers) {
-    let mut cluster = prepare_node("00000000-0000-4000-8000-000000075f58");
-    let archive = "../e2e/testdata/0.9.0/data.tar.gz";
-    let unpacked = Command::new("tar")
-        .args(["-xzf", archive, "-C"])
-        .arg(cluster.path(""))
-        .args(["./owned-stopped", "./people-key"])
-        .status();
-    assert!(unpacked.expect("tar runs").success());
-    std::fs::rename(cluster.path("owned-stopped"), cluster.data_dir(0)).expect("the volume was recorded");
-    let admins = DevUsers::load(&cluster.path("")).expect("the key was recorded");
-    start(&mut cluster).await;
-
-    let ada = cluster.api(0).with_token(&admins.issue_token("ada"));
-    let replayed = ada.get("/config/app/rate?consistency=linearizable");
-    replayed.retry_until(200, "").await;
-    assert_eq!(ada.get("/admin/status").await.json()["clusterVersion"], 9);
-    (cluster, admins)
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn only_granted_callers_get_a_secret() {
     for seed in seeds("CONFMAN_SECRET_SEEDS", 1) {
         let (cluster, admins) = Box::pin(new_cluster()).await;
-        let mut sweep = Box::pin(Sweep::prepare(cluster, &admins, seed, &[])).await;
+        let mut sweep = Box::pin(Sweep::prepare(cluster, &admins, seed, false)).await;
         Box::pin(sweep.run(Phase::Reads)).await;
         // Keeps these findings in the output if the root cannot be prepared.
         eprintln!("{}", sweep.findings);
@@ -166,9 +143,9 @@ async fn only_granted_callers_get_a_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sweep_finds_leaks_at_cluster_version_9() {
-    let (cluster, admins) = Box::pin(cluster_at_version_9()).await;
-    let mut sweep = Box::pin(Sweep::prepare(cluster, &admins, 0, &[SECRET_READER])).await;
+async fn sweep_finds_leaks_if_every_role_reads_secrets() {
+    let (cluster, admins) = Box::pin(new_cluster()).await;
+    let mut sweep = Box::pin(Sweep::prepare(cluster, &admins, 0, true)).await;
     Box::pin(sweep.run(Phase::Reads)).await;
 
     let serves_values = |route: &&Route| {

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use confman_core::cluster_version::{Feature, MIN_SERVING_VERSION};
+use confman_core::cluster_version::MIN_SERVING_VERSION;
 use confman_core::rollout_settings::{RolloutSettings, SAFEGUARDS_LABEL};
 use confman_launcher::processes::workspace_binary;
 use confman_launcher::wait::eventually;
@@ -153,7 +153,7 @@ impl Recording {
             let response = cluster.api(0).get(path).await;
             // The key is only an admin, and granting it secrets would change other responses.
             let is_refused_secret = response.status == 403 && response.text.contains("secretReader");
-            if is_refused_secret && status(cluster, 0).await.cluster_version >= Feature::SecretReaders.version() {
+            if is_refused_secret {
                 continue;
             }
             assert_contains(&response.json(), recorded, path);

@@ -11,17 +11,13 @@ mod site;
 
 use std::ops::Range;
 
-use confman_launcher::wait::{ensure, eventually};
 use confman_testing::seeds::seeds;
-use serde_json::json;
 
 use self::generator::Generator;
 use self::model::Model;
-use self::oracle::{Findings, Law, REQUIRED_CASES, Step};
-use self::site::{Admins, Outcome, Reading, Site};
-use crate::access::secret_sweep::{cluster_at_version_9, new_cluster};
-use crate::harness::cluster::NODE_BINARY;
-use crate::storage::recovery::start;
+use self::oracle::{Findings, REQUIRED_CASES, Step};
+use self::site::{Admins, Reading, Site};
+use crate::access::secret_sweep::new_cluster;
 
 const DEFAULT_SEEDS: u64 = 6;
 const STEPS: usize = 40;
@@ -93,54 +89,4 @@ async fn plain_view_depends_only_on_the_served_values() {
         let missing: Vec<_> = REQUIRED_CASES.iter().copied().filter(is_missing).collect();
         assert!(missing.is_empty(), "the histories never reach {missing:?}");
     }
-}
-
-/// At cluster version 9, a node serves the plain view as 0.9.0 did.
-#[tokio::test(flavor = "multi_thread")]
-async fn laws_find_violations_at_cluster_version_9() {
-    let (cluster, users) = Box::pin(cluster_at_version_9()).await;
-    let admins = Admins::prepare(&cluster, &users).await;
-    let findings = run_seeds(&admins, 0..DEFAULT_SEEDS).await;
-    for law in [
-        Law::BodyIsTheMerge,
-        Law::HistoryIsIrrelevant,
-        Law::AcceptedValueArrives,
-        Law::FinalValueHolds,
-        Law::CollisionIsRefused,
-    ] {
-        assert!(findings.violations.contains_key(&law), "{law:?} finds nothing");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn watcher_gets_the_merged_body_when_cluster_version_10_begins() {
-    let (mut cluster, users) = Box::pin(cluster_at_version_9()).await;
-    let admins = Admins::prepare(&cluster, &users).await;
-    let site = Site::create(&admins, "raised", &Model::new(&[""])).await;
-    for (key, value) in [("db", json!({"host": "postgres"})), ("db/port", json!(5432))] {
-        assert_eq!(site.write(0, key, &value).await, Outcome::Unreviewed);
-    }
-    let Reading {
-        mut body, mut index, ..
-    } = site.read().await.remove(0);
-    assert_eq!(body, json!({"db": {"host": "postgres"}, "db/port": 5432}));
-
-    // The window lets the watcher catch up with the restart, so that only the new version can wake it.
-    cluster.kill(0);
-    cluster.set_binary_and_env(NODE_BINARY.as_ref(), "CONFMAN_ROLLBACK_WINDOW_SECONDS", "3");
-    start(&mut cluster).await;
-    let replayed = admins.ada.get("/config/app/rate?consistency=linearizable");
-    replayed.retry_until(200, "").await;
-    eventually("the cluster version is raised", async || {
-        let version = admins.ada.get("/admin/status").await.json()["clusterVersion"].as_u64();
-        let polled = site.poll(0, index).await;
-        if polled.status != 304 {
-            polled.assert_status(200);
-            body = polled.json();
-        }
-        index = polled.index();
-        ensure(version >= Some(10), version)
-    })
-    .await;
-    assert_eq!(body, json!({"db": {"host": "postgres", "port": 5432}}));
 }

@@ -407,7 +407,7 @@ mod tests {
             "spec": {"image": "node", "rootAdmins": []}});
         let cluster: ConfmanCluster = serde_json::from_value(object).expect("a cluster");
         let mut live = result_with_stamp(None).live;
-        (live.governance, live.cluster_version) = (governance_with_admins(&["ann", "amy"]), 10);
+        live.governance = governance_with_admins(&["ann", "amy"]);
         assert_eq!(identity::rules_condition(&cluster, &live).status, "True");
 
         live.kept_admins = vec![Principal::group("admins")];

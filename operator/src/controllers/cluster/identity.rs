@@ -1,7 +1,6 @@
 //! The `IdentityRules` and `ReviewOff` conditions: whether the cluster ensures that a second person approves.
 
-use confman_api::cluster_version::Feature;
-use confman_api::internal::{ClusterGovernance, ClusterGovernanceStatus, Preset};
+use confman_api::internal::{ClusterGovernanceStatus, Preset};
 use confman_crds::{ConfmanCluster, ENABLE_REVIEW_ANNOTATION, REVIEW_OFF};
 use confman_translate::admins_warning;
 use kube::ResourceExt as _;
@@ -18,21 +17,8 @@ pub(super) fn rules_condition(cluster: &ConfmanCluster, live: &ClusterGovernance
         let message = describe_kept_admins(cluster, live);
         return Reason::LegacyRules.with(message).condition(IDENTITY_RULES, "False");
     }
-    let default = (live.cluster_version >= Feature::OnlyPeopleApprove.version()).then_some(Preset::Generic);
-    let Some(preset) = live.governance.identity.preset.or(default) else {
-        let message = format!(
-            "AWS role sessions, cloud service accounts and shared admin credentials count as people, so one person or two \
-             pipelines can publish alone. To fix this, have a root admin who may edit this object choose a preset \
-             (Generic, EKS, GKE, AKS or OpenShift), and a second one approve it: {}",
-            set_preset_command(cluster, "PRESET")
-        );
-        return Reason::LegacyRules.with(message).condition(IDENTITY_RULES, "False");
-    };
-    let governance = ClusterGovernance {
-        identity: live.governance.identity.clone().at_version(live.cluster_version),
-        ..live.governance.clone()
-    };
-    match admins_warning(&governance) {
+    let preset = live.governance.identity.preset.unwrap_or(Preset::Generic);
+    match admins_warning(&live.governance) {
         Some(warning) => Reason::TooFewAdmins.with(warning).condition(IDENTITY_RULES, "False"),
         None => Reason::Enforced
             .with(format!("only people approve, by the {preset} preset"))

@@ -112,7 +112,7 @@ mod tests {
         }
     }
 
-    /// Release 0.9.0 gave pods these digests, and another would restart them.
+    /// Existing pods have these digests stored in an annotation, and another would restart them.
     #[test]
     fn operator_upgrade_keeps_the_settings_digest() {
         let digest = |stored: &Value, volume: &str| {

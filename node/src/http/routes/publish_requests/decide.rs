@@ -6,7 +6,6 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::{DecisionBody, DismissalBody};
 use confman_api::reading::Consistency;
 use confman_api::temporary::ActivationBody;
-use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
 use confman_core::ids::RequestId;
 use confman_core::outcome::Outcome;
@@ -52,13 +51,11 @@ pub(crate) async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Resul
         body::parse_request(&incoming.bytes)?
     };
 
-    // Members of an older cluster would not know the mark.
-    let is_login = ctx.has_kubernetes_login();
     let review = AuthenticatedReview {
         actor: incoming.actor.clone(),
         digest: reviewed_digest(decision, decision_body.digest, &request)?,
         comment: decision_body.comment,
-        is_kubernetes_login: is_login && app.reader.state().cluster_version() >= Feature::RecursiveDeletion.version(),
+        is_kubernetes_login: ctx.has_kubernetes_login(),
     };
     let is_erasure = request.erasure().is_some();
     let mut command = decision_command(decision, request.id.clone(), review);

@@ -26,7 +26,7 @@ use crate::harness::cluster::Cluster;
 use crate::harness::http::{HttpResponse, streaming_client};
 
 pub(super) const HTTPS_PORT: u16 = 8443;
-pub(super) const SECRET_READER: &str = "secretReader";
+const SECRET_READER: &str = "secretReader";
 const VIEWER: &str = "viewer";
 /// Stands for `editor`, `publisher` or `admin`, as the seed chooses.
 const HIGHER: &str = "higher";
@@ -283,10 +283,13 @@ impl Callers {
     }
 
     /// Grants each role at each site. The seed chooses whether the secret's namespace has the role or inherits it.
-    pub(super) async fn grant(&self, world: &World, unknown_roles: &[&str], random: &mut TestRng) {
+    /// With `leaks`, each role comes with `secretReader`.
+    pub(super) async fn grant(&self, world: &World, leaks: bool, random: &mut TestRng) {
         let mut grants = BTreeMap::<String, Vec<(&str, &str)>>::new();
         for caller in self.others.iter().chain([&self.operator]) {
-            for &(role, level) in caller.roles.iter().filter(|(role, _)| !unknown_roles.contains(role)) {
+            // The sweep grants `secretReader` to neither of these.
+            let is_excluded = caller.subject == self.operator.subject || caller.subject.starts_with("user:anonymous/");
+            for &(role, level) in &caller.roles {
                 for site in &world.sites {
                     let namespaces = if level == Level::Child {
                         vec![format!("{}/eu", site.app), format!("{}/us", site.app)]
@@ -295,7 +298,11 @@ impl Callers {
                     };
                     for namespace in namespaces {
                         let subject = caller.subject.as_str();
-                        grants.entry(namespace).or_default().push((role, subject));
+                        let granted = grants.entry(namespace).or_default();
+                        granted.push((role, subject));
+                        if leaks && !is_excluded && !granted.contains(&(SECRET_READER, subject)) {
+                            granted.push((SECRET_READER, subject));
+                        }
                     }
                 }
             }

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use confman_core::cluster_version::Feature;
 use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
@@ -14,7 +13,6 @@ use super::{Recording, Release};
 use crate::harness::bodies::request_path;
 use crate::harness::cluster::Cluster;
 use crate::harness::http::{ApiClient, HttpResponse};
-use crate::replication::membership::status;
 use crate::storage::recovery::value;
 
 pub(super) const REQUESTS_FILE: &str = "requests.json";
@@ -165,7 +163,9 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     assert_eq!(scheduled["review"]["waiting"]["reason"], "Scheduled");
 
     if recording.release.cluster_version == 2 {
-        assert_child_is_protected_from_version_ten(cluster).await;
+        // The upgrade has protected the child from its parent's direct writes.
+        let written = cluster.api(0).put("/config/env/colour", "blue").await;
+        written.assert_status(409);
     }
 
     for (key, expected) in [
@@ -178,18 +178,4 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     ] {
         assert_eq!(value(cluster, key).await, expected, "{key}");
     }
-}
-
-/// Before that version, the parent's writes are only validated and warned about. The existing violation blocks none.
-async fn assert_child_is_protected_from_version_ten(cluster: &Cluster) {
-    let api = cluster.api(0);
-    let written = api.put("/config/env/colour", "blue").await;
-    if status(cluster, 0).await.cluster_version >= Feature::OnlyPeopleApprove.version() {
-        written.assert_status(409);
-        return;
-    }
-    written.assert_status(200);
-    api.put("/config/env/replicas", json!(11)).await.assert_status(422);
-    let written = api.put("/config/env/replicas", json!(5)).await;
-    assert_eq!(written.json()["warnings"][0]["code"], "UnprotectedDescendant");
 }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::{Staged, assert_refused, canary_stage, fail, parse, roles, set_stages};
 use crate::harness::http::HttpResponse;
 use crate::harness::streams::WatchRequest;
-use crate::inheritance::tree::{Tree, merged, schema};
+use crate::inheritance::tree::{Tree, schema};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn responses_name_their_view_and_people_get_live_values() {
@@ -175,26 +175,4 @@ async fn descendant_gets_inherited_change_only_once_ancestor_selects_it() {
     staged.step(fail()).await;
     assert_eq!(staged.served("colour").await, ["blue", "blue"]);
     assert_eq!(projected().await, "blue");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn projection_leaves_out_failed_change_unless_result_is_invalid() {
-    let viewers = json!({"roles": {"viewer": ["user:system:confman-courier"]}});
-    let rules = schema(json!({"dependentRequired": {"port": ["host"]}}));
-    let tree = Tree::new(roles(), merged(viewers, rules)).await;
-    let mut indexes = Vec::new();
-    for key in ["colour", "host", "port"] {
-        indexes.push(tree.write(&tree.child, key, json!("x")).await.index());
-    }
-    let query = ProjectionQuery {
-        namespace: parse(&tree.child),
-        format: ProjectionFormat::Keys,
-        effective: false,
-        folder: None,
-    };
-    let operator = tree.cluster().operator_client(0);
-    let projection = operator.get_projection_without(&query, &indexes[..1]).await;
-    let keys: Vec<_> = projection.expect("it is valid").data.into_keys().collect();
-    assert_eq!(keys, ["host", "port"]);
-    assert_refused(operator.get_projection_without(&query, &indexes[1..2]).await, "host");
 }

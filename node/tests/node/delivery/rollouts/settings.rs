@@ -49,8 +49,8 @@ async fn rollout_settings_round_trip_only_as_fields() {
     refused.assert_field("labels");
     refused.assert_contains("rollout, rollouts and watch");
 
-    labelled["rollout"] = rollout;
-    ada.put(&path, &labelled).await.assert_status(200);
+    settings["rollout"] = rollout;
+    ada.put(&path, &settings).await.assert_status(200);
     settings = read().await;
     settings["rollout"]["stages"][0]["soak"] = json!("2h");
     ada.put(&path, &settings).await.assert_status(200);

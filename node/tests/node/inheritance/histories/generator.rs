@@ -55,8 +55,11 @@ impl Drop for Generator {
 
 impl Generator {
     pub(super) fn run(seed: u64) -> Counts {
-        let is_upgraded = seed % 4 == 3;
-        let replica = Replica::start(&json!({"requireApproval": seed % 10 == 9}), is_upgraded);
+        let mut workflow = json!({"requireApproval": seed % 10 == 9});
+        if seed % 4 == 3 {
+            workflow["protectInherited"] = json!(false);
+        }
+        let replica = Replica::start(&workflow);
         let mut generator = Self {
             seed,
             random: TestRng::from_seed(RngAlgorithm::ChaCha, &seed.to_le_bytes().repeat(4)),
@@ -69,7 +72,7 @@ impl Generator {
             key: KEYS[0],
             path: PATHS[0],
             can_interrupt: false,
-            log: format!("protectInherited defaults to {}\n", !is_upgraded),
+            log: format!("the root starts with {workflow}\n"),
         };
         generator.build_tree();
         generator.can_interrupt = true;

@@ -57,7 +57,6 @@ pub(super) struct State {
     /// The namespaces with `inherit: false`.
     pub(super) isolated: Vec<Path>,
     pub(super) entries: BTreeMap<(Path, Key), Entry>,
-    pub(super) protects_by_default: bool,
 }
 
 /// The workflow that applies in a namespace.
@@ -186,7 +185,7 @@ impl State {
             min_approvers: usize::try_from(approvers).expect("a small number"),
             has_instant_rollback: all("rollback").any(|it| it == "instant")
                 && all("rollback").all(|it| it != "reviewed"),
-            is_protected: protection.unwrap_or(self.protects_by_default),
+            is_protected: protection.unwrap_or(true),
             max_undo_window: windows.min().unwrap_or(Seconds::MAX),
         }
     }

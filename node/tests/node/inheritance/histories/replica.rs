@@ -4,7 +4,6 @@ use std::rc::Rc;
 use std::sync::mpsc::{Receiver, channel};
 
 use confman_core::apply::Transition;
-use confman_core::cluster_version::MIN_SERVING_VERSION;
 use confman_core::identity::Identity;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
@@ -36,13 +35,12 @@ pub(super) struct Replica {
     transitions: Receiver<Transition>,
     runtime: tokio::runtime::Runtime,
     index: u64,
-    is_upgraded: bool,
     _directory: TempDir,
 }
 
 impl Replica {
-    /// Creates a cluster at the newest version, or upgrades one to the floor, where it is unprotected by default.
-    pub(super) fn start(workflow: &Value, is_upgraded: bool) -> Self {
+    /// Creates a cluster at the newest version.
+    pub(super) fn start(workflow: &Value) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let store = confman_store::open(&directory.path().join("data"), &confman_store::Options::default());
         let store = store.expect("the store opens");
@@ -62,10 +60,9 @@ impl Replica {
             transitions,
             runtime: runtime.expect("a runtime"),
             index: 0,
-            is_upgraded,
             _directory: directory,
         };
-        let mut initialise = json!({
+        let initialise = json!({
             "clusterId": "3f2504e0-4f89-41d3-9a0c-0305e82c3301",
             "kubernetesNamespace": "confman",
             "name": "main",
@@ -73,17 +70,10 @@ impl Replica {
             "workflow": workflow,
             "stampKey": null,
             "identity": Identity::default().with_defaults(),
+            "initialVersion": SUPPORTED_CLUSTER_VERSION,
         });
-        if !is_upgraded {
-            initialise["initialVersion"] = json!(SUPPORTED_CLUSTER_VERSION);
-        }
-        for command in [
-            json!({"initialiseCluster": initialise}),
-            json!({"raiseClusterVersion": {"to": MIN_SERVING_VERSION}}),
-        ] {
-            let applied = replica.apply(serde_json::from_value(command).expect("a command"), 0);
-            applied.result.expect("the cluster starts");
-        }
+        let command = serde_json::from_value(json!({"initialiseCluster": initialise})).expect("a command");
+        replica.apply(command, 0).result.expect("the cluster starts");
         replica
     }
 
@@ -122,10 +112,7 @@ impl Replica {
 
     /// Loads the stored rows into the reference model, without applying any product rules.
     pub(super) fn state(&self) -> State {
-        let mut state = State {
-            protects_by_default: !self.is_upgraded,
-            ..State::default()
-        };
+        let mut state = State::default();
         for path in PATHS {
             if let Some(stored) = self.store.reader.namespace(&namespace_path(path)) {
                 state.namespaces.insert(path, Rc::new(model_namespace(&stored)));

@@ -36,7 +36,7 @@ pub(super) struct Reading {
 }
 
 pub(super) struct Admins {
-    pub(super) ada: ApiClient,
+    ada: ApiClient,
     bob: ApiClient,
 }
 
@@ -141,7 +141,7 @@ impl<'a> Site<'a> {
     }
 
     /// Writes directly. Null deletes the key.
-    pub(super) async fn write(&self, namespace: usize, key: &str, value: &Value) -> Outcome {
+    async fn write(&self, namespace: usize, key: &str, value: &Value) -> Outcome {
         let url = format!("/config{}/{}", self.paths[namespace], stored(key));
         let request = if value.is_null() {
             self.admins.ada.delete(&url)

@@ -166,7 +166,7 @@ fn lost_volume_is_replaced_before_during_and_after() {
 
 #[test]
 fn rolling_update_waits_for_the_end_of_the_rollback_window() {
-    let recent = Outdated("0.9.0");
+    let recent = Outdated("0.10.0");
     let parts = ["Reconciling ClusterVersionTooOld", "rollback window"];
     assert_plan(&[recent; 3], &[], &parts);
     assert_plan(&[recent, recent, Updated(NEW)], &[], &parts);
