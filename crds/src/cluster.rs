@@ -83,7 +83,6 @@ pub struct ConfmanClusterSpec {
     pub image_pull_secrets: Vec<SecretRef>,
     /// Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64, counting `owner`. After
     /// bootstrap, only a root admin can change the list, and while review is on, an addition needs another's approval.
-    // The CRD's default of `[]` is for released clients, which require the member.
     #[serde(default)]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 320)))]
     pub root_admins: Vec<String>,

@@ -28,7 +28,6 @@ pub struct Tls {
     /// Source of the certificate. `managed`: the operator issues it from the cluster's CA and renews it every eight
     /// hours. `secret`: you provide it in `secretRef`. `certManager`: cert-manager issues it from `issuerRef`. Default:
     /// `managed`.
-    // The CRD's default is for released clients, which require the member.
     #[serde(default)]
     pub mode: TlsMode,
     /// For the mode `secret`: a `kubernetes.io/tls` Secret that you renew. The operator publishes its `ca.crt`, if any,

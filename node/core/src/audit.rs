@@ -43,8 +43,8 @@ pub enum AuditAction {
     NamespaceReleased,
     #[serde(rename = "request.submitted")]
     RequestSubmitted,
-    /// An approval was counted, or a pull request was verified. Released watchers reject unknown actions, so the two
-    /// share one; see [`AuditWorkflow::pull_request`].
+    /// An approval was counted, or a pull request was verified. Stored audit chains have one action for
+    /// both; see [`AuditWorkflow::pull_request`].
     #[serde(rename = "request.approved")]
     RequestApproved,
     #[serde(rename = "request.rejected")]

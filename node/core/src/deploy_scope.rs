@@ -9,7 +9,7 @@ use crate::loosening::Loosening;
 use crate::setting_name::FOLDER_SEPARATOR;
 use crate::stored_text::{self, StoredText};
 
-/// The label that holds [`DeployScopes`] as JSON. Released clients keep labels, but reject unknown settings. The name is
+/// The label that holds [`DeployScopes`] as JSON. Volumes, log entries and signed digests have them in this form. The name is
 /// longer than any other label's may be, so nobody can have set it before it needed approval.
 pub const DEPLOYS_LABEL: &str = "confman.io/config-maps-whose-deploys-are-published-without-review";
 

@@ -377,10 +377,10 @@ pub struct ConfigNamespace {
     /// when a rejection does not fit into [`UsedPullRequests`], and past the pull requests of each published request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pull_requests_merged_after: Option<Timestamp>,
-    /// This is not serialized with the namespace, because released operators would reject it.
+    /// This is not a setting. Volumes store it in a field of its own.
     #[serde(skip)]
     pub pull_request_ledger: Option<Arc<UsedPullRequests>>,
-    /// The progress of the namespace's rollout. It is not a setting, and released operators would reject it.
+    /// The progress of the namespace's rollout. It is not a setting, and volumes store it in a field of its own.
     #[serde(skip)]
     pub rollout: Option<Arc<Rollout>>,
     /// When the schema was bound. It is not a setting, so no client can set or lose it.
@@ -390,7 +390,7 @@ pub struct ConfigNamespace {
     /// ancestor then answers Consul's readers for as long as it has any.
     #[serde(skip)]
     pub created_over_keys: bool,
-    /// Set while the namespace has lost its object, from cluster version 10 on. Released operators would reject it.
+    /// Set while the namespace has lost its object, from cluster version 10 on. It is not a setting.
     #[serde(skip)]
     pub released: Option<Arc<ReleasedClaim>>,
     /// See [`Self::judged_by`].

@@ -65,7 +65,7 @@ impl Unsettled {
         }
     }
 
-    /// Refuses a command because this change is in its way. Released clients know this kind of rejection.
+    /// Refuses a command because this change is in its way. Replay must give the same kind of rejection.
     pub fn refuse(&self, problem: impl fmt::Display) -> Rejection {
         Rejection::RolloutRefused {
             detail: format!("{problem}: {self}"),

@@ -141,8 +141,8 @@ pub enum WebhookEvent {
     RotationDue,
     /// A publish request got a comment.
     Commented,
-    /// A rollout waits for a publisher. It is subscribed to and queued as [`Self::Submitted`], because released clients
-    /// cannot read settings that name another event.
+    /// A rollout waits for a publisher. It is subscribed to and queued as [`Self::Submitted`], which is how stored
+    /// settings and outboxes name it.
     #[serde(skip)]
     RolloutWaiting,
 }
@@ -238,7 +238,7 @@ pub fn deliveries_for<'a>(
 /// Like [`deliveries_for`], for the outcome of a rollout. It is queued as [`WebhookEvent::Published`], and the node
 /// tells the two apart by the audit event.
 ///
-/// Only targets for all events get it. Released clients cannot read a `ConfigNamespace` that names a new event, and a
+/// Only targets for all events get it. Stored settings name no event for it, and a
 /// receiver of `published` alone may take every message for a publish.
 pub(crate) fn deliveries_for_outcome<'a>(
     lineage: impl IntoIterator<Item = (&'a NamespacePath, &'a [WebhookTarget])>,

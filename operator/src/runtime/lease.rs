@@ -20,8 +20,8 @@ use super::tenure::Tenure;
 pub(crate) const NAME: &str = "confman-operator";
 const LEASE_DURATION_SECONDS: i32 = 15;
 const LEASE_DURATION: Duration = Duration::from_secs(15);
-/// The holder pauses after failing to renew for this long. Standbys of released versions take over after 15 s whatever the
-/// Lease says, so this must stay below that.
+/// The holder pauses after failing to renew for this long. Standbys take over after `LEASE_DURATION`, so this must stay
+/// below that.
 const RENEW_DEADLINE: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// Timeout of one attempt to acquire or renew the lease. After a frozen connection, the next still starts within

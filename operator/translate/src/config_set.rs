@@ -279,7 +279,7 @@ pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, no
 /// Builds a request spec that lists every key, changed or not. The nodes compute the difference, so no component in
 /// between can select a subset of the edit.
 pub fn build_request_spec(spec: &ConfigSetSpec, edit: NewEdit) -> PublishRequestSpec {
-    // The request has the stored names, so that released plugins can review it.
+    // The request has the stored names, which its digest and stamp cover, as in the requests that Kubernetes holds.
     let puts = sorted_entries(spec).into_iter().map(|(_, entry)| KeyChange {
         key: to_stored(&entry.key).into_owned(),
         ..entry

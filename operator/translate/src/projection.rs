@@ -27,8 +27,8 @@ pub fn projection_format(projection: &Projection) -> ProjectionFormat {
 }
 
 /// Builds the namespace labels from which the nodes learn which formats to warn about, how long rollouts soak, and
-/// which rollout settings apply. These are labels rather than settings, because released nodes and clients reject unknown
-/// settings.
+/// which rollout settings apply. These are labels rather than settings, because volumes and the digests in
+/// stored stamps have them as labels.
 pub(crate) fn build_labels(spec: &ConfigNamespaceSpec) -> Result<BTreeMap<String, String>, FieldError> {
     let projections = &spec.projections;
     let mut formats = BTreeMap::<_, BTreeSet<_>>::new();

@@ -84,7 +84,7 @@ fn value_or_page_response() -> Response {
     ResponseBuilder::new()
         .description("a value, or a page of keys (KeyPage, in JSON or YAML)")
         .content("application/json", one_of_content(&["ConfigValueView", "KeyPage"]))
-        // List only one schema: clients generated from an already released `OpenAPI` document expect exactly one here.
+        // List only one schema: a second would change the return type in generated clients.
         .content("application/yaml", ref_content("ConfigValueView"))
         .content("text/plain", text_content())
         .content("application/octet-stream", any_content())

@@ -4,7 +4,7 @@
 //! or where [`crate::stored_text::marks`] keeps people from imitating them. An erasure removes the `text` or `note` that is found
 //! here, so changing either for an existing sentence needs a new cluster version.
 //!
-//! Released verifiers know a fixed list of actions, so several kinds of event share one action and differ in their
+//! In stored audit chains, which replay must reproduce, several kinds of event share one action and differ in their
 //! comment. The nodes write a comment as their *own words*, then a colon and a space, then free text. For example, a
 //! rollback's comment `to version 3: bad limit` gives `to_version` 3 and the `text` "bad limit".
 

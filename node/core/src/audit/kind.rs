@@ -1,5 +1,5 @@
-//! Names what an audit event records. Actions are hashed, and released verifiers know a fixed list of them, so a new
-//! sort of event gets a new kind rather than a new action.
+//! Names what an audit event records. Actions are hashed into stored chains, and the export format fixes their list, so
+//! a new sort of event gets a new kind rather than a new action.
 
 use serde::{Deserialize, Serialize};
 

@@ -186,7 +186,7 @@ impl NamespaceSettings {
 
 impl Workflow {
     /// The fields of this workflow that differ from `before`, with the others inherited. Writing out an inherited
-    /// default, as released clients do when they send settings back, is no difference.
+    /// default, as stored log entries do where a client sent settings back, is no difference.
     pub(crate) fn changes_since(self, before: Option<Self>) -> Self {
         let Some(before) = before else { return self };
         let settings = |workflow| {

@@ -64,7 +64,8 @@ pub(super) fn check_replaces_nothing_unseen<V: StateView>(
 
 /// Returns the reviewed version of each key, for `change.restsOn` in the audit events.
 ///
-/// It is empty if cluster version 4 would have published `request` too, so that released verifiers can still check it.
+/// It is empty if cluster version 4 would have published `request` too, as in the stored audit chains that replay
+/// must reproduce.
 pub(super) fn bases_for_audit<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,

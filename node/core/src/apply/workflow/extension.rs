@@ -78,7 +78,7 @@ impl Extension {
         let mut journal = Journal::new(context);
         let namespace = &activation.namespace;
         write_end(context, &mut journal, namespace, self.versions, end)?;
-        // Released clients and verifiers accept a comment in any state.
+        // Stored audit chains have a comment for this, and replay must reproduce their hashes.
         let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), namespace);
         journal.record_event(event.for_request(&activation).comment(note));
         journal.enqueue_webhooks(context, lineage, WebhookEvent::Published)?;

@@ -38,7 +38,7 @@ pub(crate) fn reopen_if_unapproved<V: StateView>(
     if request.is_standby() && context.has(Feature::OneActivation) {
         request.temporary.get_or_insert_default().was_reopened = true;
     }
-    // Released clients and verifiers know no action for this, and accept a comment in any state.
+    // Stored audit chains have a comment for this, and replay must reproduce their hashes.
     let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), &request.namespace);
     let note = stored_text::returned_to_review(missing);
     journal.record_event(event.for_request(request).comment(note));

@@ -66,8 +66,8 @@ pub(crate) fn plan_restorations<'k, V: StateView>(
         is_new_rule |= is_temporary || context.last_version(namespace, key)? != base + 1;
         restorations.push(restoration);
     }
-    // Leave `restsOn` out if cluster version 4 would have written the same undo, so that released verifiers can still
-    // check it.
+    // Leave `restsOn` out if cluster version 4 would have written the same undo, as in the stored audit chains
+    // that replay must reproduce.
     for restoration in restorations.iter_mut().filter(|_| !is_new_rule) {
         restoration.rests_on = None;
     }

@@ -351,8 +351,10 @@ fn init_container(cluster: &ConfmanCluster, node: &Container, name: &str, argume
     }
 }
 
-/// Passes on the spec's root admins, so that data from before review was on does not turn it off. Released images ignore
-/// a variable, but would refuse a flag. An invalid spec gives none, lest it keep the pods from starting.
+/// Passes on the spec's root admins, so that data from before review was on does not turn it off. It is a variable,
+/// since a stored `spec.image` can name any release, which would refuse an unknown flag.
+///
+/// An invalid spec gives none, lest it keep the pods from starting.
 fn root_admins_variable(cluster: &ConfmanCluster) -> Option<EnvVar> {
     let admins = cluster.spec.all_root_admins();
     let is_valid = !admins.is_empty() && confman_translate::parse_subjects("spec.rootAdmins", &admins).is_ok();

@@ -40,7 +40,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ResetTime)
 
     let mut cluster = context.cluster()?.clone();
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
-    // Released clients cannot read an audit log with a new action.
+    // Stored audit chains have this action for a reset, and replay must reproduce their hashes.
     let event = AuditEventBuilder::new(AuditAction::ClusterGoverned, caller.principal(), &root).caller(&caller, groups);
     // A verifier knows no aliases, so the audit event must name the owner.
     let owner = cluster.identity.owner.as_ref();

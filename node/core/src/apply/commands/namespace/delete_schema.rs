@@ -48,7 +48,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteSche
             detail,
         })?;
     }
-    // Released verifiers know no action for a deletion, so it is recorded as storing no new revision.
+    // Stored audit chains record a deletion as storing no new revision, and replay must reproduce their hashes.
     let event = AuditEventBuilder::new(AuditAction::SchemaStored, caller.principal(), path);
     let change = AuditChange {
         previous_version: Some(revision),

@@ -88,7 +88,7 @@ pub(super) fn find_request<V: StateView>(
     }))
 }
 
-/// Released verifiers take every other action with a `workflow` for a step of the review, or for a publish.
+/// In stored audit chains, every other action with a `workflow` is a step of the review, or a publish.
 pub(super) fn to_event(
     actor: &Principal,
     namespace: &NamespacePath,

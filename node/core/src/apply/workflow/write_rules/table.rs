@@ -1,6 +1,6 @@
 //! Says which rules each kind of write obeys, and in which order.
 //!
-//! The first refusal of a write can be stored, so a released column keeps its order. Rules that concern only one
+//! The first refusal of a write can be stored, so a column keeps its order for replay. Rules that concern only one
 //! command, such as a precondition or an undo window, are in that command's handler.
 
 use std::sync::LazyLock;

@@ -123,7 +123,7 @@ fn set_failure<V: StateView>(
     report(context, request, lineage, note, webhook)
 }
 
-/// Stores `request` with an audit event. Released clients and verifiers accept a comment in any state.
+/// Stores `request` with an audit event. It is a comment, as in the stored audit chains that replay must reproduce.
 fn report<V: StateView>(
     context: &Context<'_, V>,
     request: PublishRequest,
