@@ -141,13 +141,6 @@ mod tests {
     use crate::codec::{decode_slice, encode};
 
     #[test]
-    fn inline_row_from_bytes_matches_normal_encoding() {
-        let version = samples::version("/a", "key", 7, "value");
-        let row = encode_inline_live_row(&encode(&version));
-        assert_eq!(row, encode(&LiveRow::Inline(Box::new(version))));
-    }
-
-    #[test]
     fn only_inline_version_without_expiry_is_known_to_be_permanent() {
         let permanent = samples::version("/a", "key", 7, "value");
         let expiry = Some(confman_core::entry::Expiry {

@@ -4,6 +4,9 @@
 //! The bytes must be those of the generated message, which decodes them: write the fields in the order of their numbers
 //! in `proto/`, and use an `optional_*` method exactly where the field is `optional`. Other methods omit an empty value.
 
+#[cfg(test)]
+mod tests;
+
 use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
 use prost::Message;
@@ -136,39 +139,5 @@ impl Writer<'_> {
         if let Some(body) = body {
             self.message(field, body);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use confman_core::entry::{Expiry, Version};
-    use confman_core::publish_request::RequestState;
-    use confman_store_samples as samples;
-
-    use super::*;
-    use crate::codec::{HEADER_BYTES, Record, decode_slice, encode};
-
-    #[track_caller]
-    fn assert_matches_generated_message<R: Record + PartialEq + std::fmt::Debug>(record: &R) {
-        let bytes = encode(record);
-        let body = &bytes[HEADER_BYTES..];
-        assert_eq!(measure(&record.to_body()), body.len());
-        assert_eq!(R::Body::decode(body).expect("a message").encode_to_vec(), body);
-        assert_eq!(decode_slice::<R>(&bytes).as_ref(), Ok(record));
-    }
-
-    #[test]
-    fn direct_encoding_matches_generated_message() {
-        for (number, length, millis) in [(0, 0, 0), (1, 127, -1), (u64::MAX, 20_000, i64::MAX)] {
-            let at = Timestamp::from_millis(millis);
-            assert_matches_generated_message(&Version {
-                number,
-                published_at: at,
-                schema_revision: Some(number),
-                expiry: Some(Expiry { at, returns_to: number }),
-                ..samples::version("/a", "key", 1, &"x".repeat(length))
-            });
-        }
-        assert_matches_generated_message(&samples::request("r1", RequestState::Published, 1));
     }
 }
