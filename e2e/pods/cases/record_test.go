@@ -4,11 +4,9 @@ package cases
 
 import (
 	"encoding/hex"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"strings"
 	"testing"
 	"time"
 )
@@ -41,7 +39,6 @@ func TestRecordDeploys(t *testing.T) {
 			history.record(s.newRecorder(t, history.deployer))
 		})
 	}
-	t.Run("snapshot", s.recordSnapshot)
 }
 
 func (r *recorder) recordCanaries() {
@@ -175,50 +172,4 @@ func (r *recorder) recordHold() {
 	r.asSecondAdmin("confman", "approve", "confignamespace/"+r.name)
 	r.change(fields{"value": "first"})
 	r.record("held-with-deploy", reports("Unrecorded"))
-}
-
-// The operator keeps snapshots only for a projection's rollout that it has yet to hand over to the nodes. Those are from
-// before cluster version 5 or, as here, were set over HTTP. The missing Deployment keeps the rollout from settling.
-func (s store) recordSnapshot(t *testing.T) {
-	own := *s.team
-	own.T = t
-	r := s.install(&own, "helm4")
-	var rules, stages []fields
-	for _, stage := range []struct{ name, configMap string }{{"web", "web-files"}, {"missing", "web-files-missing"}} {
-		health := fields{"workloads": []string{"Deployment " + stage.name}}
-		rules = append(rules, fields{"name": stage.name, "configMap": stage.configMap, "health": health})
-		workloads := []fields{{"kind": "Deployment", "name": stage.name}}
-		stages = append(stages, fields{"name": stage.name, "configMapName": stage.configMap, "workloads": workloads})
-	}
-	rollouts := fields{"web-files": fields{"stages": rules}}
-	governance := fields{"roles": fields{"viewer": []string{"user:system:confman-courier"}}}
-	r.createOverHTTP(fields{"rollouts": rollouts, "governance": governance})
-
-	for _, role := range []string{"confman-projector", "confman-rollout"} {
-		r.kubectl("create", "rolebinding", role, "--clusterrole="+role, "--serviceaccount=confman-system:confman-operator")
-	}
-	r.kubectl("annotate", "configmap", "web-files", "confman.io/adopt="+r.name)
-	r.kubectl("annotate", "deployment", "web", "confman.io/rollout="+r.name)
-	projection := fields{"configMapName": "web-files", "format": "keys", "rollout": fields{"stages": stages}}
-	r.check(r.write(http.MethodPost, r.confmanPath("confignamespaces"), fields{
-		"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": fields{"name": r.name},
-		"spec": fields{"clusterRef": fields{"name": "demo"}, "path": "/" + r.name, "projections": []fields{projection}},
-	}))
-	r.as(nil, "confman", "submit", "/"+r.name, "--key=nginx.conf", textAt(r.files(), "nginx.conf"))
-	r.asSecondAdmin("confman", "approve")
-	r.record("snapshot", reports(""), hasConfigMap("-rev-"), hasConfigMap("-missing"))
-}
-
-func (r *recorder) createOverHTTP(settings fields) {
-	body := strings.NewReader(toJSON(fields{"path": "/" + r.name, "settings": settings}))
-	url := r.proxy + r.store.corePath("pods/demo-0:8080/proxy/api/v1/namespaces")
-	request, err := http.NewRequest(http.MethodPost, url, body)
-	r.check(err)
-	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("X-API-Key", r.store.apiKey)
-	response, err := httpClient.Do(request)
-	r.check(err)
-	defer response.Body.Close()
-	answer, _ := io.ReadAll(response.Body)
-	r.check(ensure(response.StatusCode < 300, "%s: %s", response.Status, answer))
 }

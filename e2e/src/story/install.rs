@@ -124,8 +124,12 @@ pub(super) fn prepare_samples(demo: &DemoContext<'_>, more_spec: &str) -> anyhow
     let samples = demo.prepare_manifest(SAMPLES)?;
     let nodes = format!("{samples}/nodes.yaml");
     let manifest = std::fs::read_to_string(&nodes).with_context(|| format!("read {nodes}"))?;
-    // A release's cluster must have plain HTTP by its default, which is what an upgrade has to keep.
-    let tls = if demo.reads_plain_http && demo.released.is_none() {
+    // Before 0.10, a cluster has plain HTTP by its default, which is what an upgrade has to keep.
+    let is_tls_only = demo
+        .released
+        .as_ref()
+        .is_none_or(|(release, _)| release.cluster_version >= 10);
+    let tls = if demo.reads_plain_http && is_tls_only {
         "  tls: {keepPlainHttp: true}\n"
     } else {
         ""

@@ -262,7 +262,9 @@ fn recordings_use_every_field_of_the_annotation() -> anyhow::Result<()> {
 fn recordings_have_a_hold_a_large_file_and_each_kind_of_copy() -> anyhow::Result<()> {
     for release in releases()? {
         let states = State::of(release)?;
-        for kind in ["-adoption", "-canary-", "-deploy-", "-rev-"] {
+        // From 0.10, the operator writes no snapshots.
+        let snapshot = (release.cluster_version < 10).then_some("-rev-");
+        for kind in ["-adoption", "-canary-", "-deploy-"].into_iter().chain(snapshot) {
             let mut names = states.iter().flat_map(State::config_map_names);
             assert!(names.any(|name| name.contains(kind)), "{kind}");
         }

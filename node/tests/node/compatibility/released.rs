@@ -4,12 +4,14 @@
 mod floor;
 mod owned;
 mod record;
+mod shipped_log;
 mod version_eight;
 mod version_five;
 mod version_four;
 mod version_nine;
 mod version_seven;
 mod version_six;
+mod version_ten;
 mod version_three;
 mod version_two;
 
@@ -267,6 +269,9 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     }
     if recording.release.cluster_version >= 9 {
         version_nine::finish(cluster).await;
+    }
+    if recording.release.cluster_version >= 10 {
+        Box::pin(version_ten::finish(cluster, &recording.people())).await;
     }
     assert_audit_chain_valid(cluster).await;
 

@@ -15,8 +15,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{
-    CLUSTER_ID, idempotent_write, owned, post_as, released_node, run, version_eight, version_five, version_four,
-    version_nine, version_seven, version_six, version_three, version_two,
+    CLUSTER_ID, idempotent_write, owned, post_as, released_node, run, shipped_log, version_eight, version_five,
+    version_four, version_nine, version_seven, version_six, version_ten, version_three, version_two,
 };
 use crate::approval::workflow::{APPS, expect_request, publish};
 use crate::harness::bodies::request_path;
@@ -192,8 +192,13 @@ async fn read_everything(cluster: &Cluster, mut paths: Vec<String>) -> BTreeMap<
     }
     let mut responses = BTreeMap::new();
     for path in paths {
-        let response = send(cluster, Method::GET, &path, None).await;
-        responses.insert(path, response);
+        let response = cluster.api(0).get(&path).await;
+        // From cluster version 10, an admin gets no secrets. The checks read those with a role for them.
+        if response.status == 403 && response.text.contains("secretReader") {
+            continue;
+        }
+        assert_eq!(response.status, 200, "{path}: {}", response.text);
+        responses.insert(path, response.json());
     }
     responses
 }
@@ -274,6 +279,10 @@ async fn record_released_data() {
     }
     if release.cluster_version >= 9 {
         version_nine::record(&cluster).await;
+    }
+    if release.cluster_version >= 10 {
+        Box::pin(version_ten::record(&cluster, &people)).await;
+        Box::pin(shipped_log::record(&node, &people, out)).await;
     }
     if release.cluster_version >= 4 {
         let delivery = Box::pin(version_four::record(&cluster, &people)).await;
