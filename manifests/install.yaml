@@ -8171,7 +8171,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: admission
-          image: localhost/confman-operator:0.10.0
+          image: localhost/confman-operator:0.11.0
           imagePullPolicy: IfNotPresent
           args: [admission]
           env:
@@ -8184,7 +8184,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.10.0"
+              value: "localhost/confman-node:0.11.0"
           ports:
             - name: webhook
               containerPort: 8443
@@ -8251,7 +8251,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: operator
-          image: localhost/confman-operator:0.10.0
+          image: localhost/confman-operator:0.11.0
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -8264,7 +8264,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.10.0"
+              value: "localhost/confman-node:0.11.0"
           ports:
             - name: observe
               containerPort: 8081

@@ -1,0 +1,1 @@
+import{Qt as e,Vr as t,mi as n,ua as r}from"./index-ImuE075C.js";var i=r();function a({failure:r}){if(!r)return null;let a=r.rollout?`Failed in ${r.rollout}`:`Failed`;return r.requestId?i.jsx(n,{className:`label`,"data-tone":`danger`,href:t.request(r.requestId),children:a}):i.jsx(e,{tone:`danger`,children:a})}export{a as t};
