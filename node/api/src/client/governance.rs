@@ -88,7 +88,8 @@ impl Client {
     /// Lists what a recursive deletion of `namespace` would end, or fails as that would.
     pub async fn plan_recursive_deletion(&self, namespace: &NamespacePath) -> Result<SubtreeView, ClientError> {
         let path = subresource_path(namespace, ALL_SETTINGS) + "?recursive=true&dryRun=true";
-        let request = self.write_request(Method::DELETE, path);
+        // No namespace has the revision 0, so this deletes nothing even if the query is ignored or lost on the way.
+        let request = self.write_request(Method::DELETE, path).with_expected_revision(Some(0));
         self.send_write(&request).await
     }
 
