@@ -85,7 +85,7 @@ func (r *recorder) recordTemplatesAndOverrides() {
 	r.awaitServed("first fixed closed")
 	r.record("kill-switch", reports(""), stores(`"temporary":{"nginx.conf":`))
 	r.change(fields{"value": "second"})
-	r.record("trial", stores(`"trial":{"`))
+	r.record("trial", reports("RollingOut"), stores(`"trial":{"`))
 	r.record("unrecorded", reports("Unrecorded"), stores(`"obstacle":{"Temporary":`))
 }
 

@@ -137,4 +137,4 @@ fn released_logs_exercise_every_command_and_version_gate() {
 }
 
 /// The commands that no release has yet, each with its cluster version.
-const UNRELEASED_COMMANDS: &[(&str, u16)] = &[("next-put-entry", u16::MAX), ("record-manual-change", 10)];
+const UNRELEASED_COMMANDS: &[(&str, u16)] = &[("next-put-entry", u16::MAX)];

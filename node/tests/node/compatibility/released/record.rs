@@ -314,6 +314,6 @@ async fn record_released_data() {
     let options = ["--exclude=LOG", "--exclude=LOG.old.*", "--owner=0", "--group=0", "-czf"];
     run(Command::new("tar")
         .args(options)
-        .args([&release.archive(), "."])
-        .current_dir(out));
+        .args([&release.archive(), "-C"])
+        .args([out, Path::new(".")]));
 }

@@ -9,7 +9,7 @@ use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::record::send;
+use super::record::{create, send};
 use super::{CLUSTER_ID, Recording, Release, version_ten};
 use crate::harness::cluster::{Cluster, Settings};
 use crate::storage::recovery::{
@@ -20,7 +20,8 @@ use crate::storage::recovery::{
 const DESTINATION: &str = "shipped";
 /// Holds the backup's name, a log index between two segments, and the API keys.
 const FACTS_FILE: &str = "shipped.json";
-const STEP_KEY: &str = "step";
+/// In a namespace of its own, because a write to `/` needs approval once a child does.
+const STEP_KEY: &str = "progress/step";
 
 /// Runs the released `node`, and writes its destination to `out`.
 pub(super) async fn record(node: &Path, people: &DevUsers, out: &Path) {
@@ -40,6 +41,7 @@ pub(super) async fn record(node: &Path, people: &DevUsers, out: &Path) {
         let key = json!({"name": name, "environment": "test"});
         facts[name] = send(&cluster, Method::POST, "/keys", Some(key)).await["key"].take();
     }
+    create(&cluster, "/progress", json!({"governance": {}})).await;
     send(&cluster, Method::POST, "/admin/snapshot", None).await;
     put(&cluster, STEP_KEY, "backed up").await;
     let backup = back_up(&cluster).await;
