@@ -47,6 +47,27 @@ async fn add_lost_member(cluster: &Cluster, volume: &Path) {
     store.log.close().await.expect("the log closes");
 }
 
+async fn last_log_index(volume: &Path) -> u64 {
+    let mut store = confman_store::open(volume, &Options::default()).expect("the volume opens");
+    let state = store.log.get_log_state().await.expect("the log is readable");
+    store.log.close().await.expect("the log closes");
+    state.last_log_id.expect("an entry").index
+}
+
+/// From cluster version 10, an object and the keys below it merge, which changes a response without a write.
+#[tokio::test(flavor = "multi_thread")]
+async fn waiting_reader_gets_a_new_body_only_after_the_raise_that_merges_keys() {
+    for (cluster_version, expected_status) in [(9, 200), (10, 304)] {
+        let release = Release::all().find(|release| release.cluster_version == cluster_version);
+        let recording = Recording::unpack(release.expect("a release"));
+        let seen = last_log_index(&recording.path("stopped")).await;
+        let cluster = recording.open("stopped", Settings::nodes(1)).await;
+
+        let path = format!("/effective/open/child?plain=true&wait=1s&index={seen}");
+        cluster.api(0).get(&path).await.assert_status(expected_status);
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn old_cluster_serves_nothing_until_its_lost_member_is_removed() {
     let release = Release::all().find(|release| release.cluster_version == 3);
