@@ -4,18 +4,17 @@
 # Untested: CI has no container engine.
 
 FROM rust:1.100-bookworm AS build
-RUN apt-get update && apt-get install -y --no-install-recommends clang libclang-dev procps
+RUN apt-get update && apt-get install -y --no-install-recommends clang libclang-dev
 WORKDIR /source
 COPY . .
 ENV CARGO_TARGET_DIR=/target
-# This also runs nodes on the loopback address, to train the PGO profile.
-RUN e2e/release/release build confman-operator
+RUN cargo build --workspace --locked --profile optimised --bin confman-node --bin confman-operator
 # One root filesystem for each binary, with the same files as e2e/kube/local/image.go writes.
 RUN set -eu; for binary in confman-node confman-operator; do \
         rootfs=/rootfs/$binary; \
         mkdir -p $rootfs/etc; \
-        strip -o $rootfs/$binary /target/release/$binary; \
-        cp --parents --dereference /etc/ssl/certs/ca-certificates.crt $(ldd /target/release/$binary | grep -o '/[^ ]*') $rootfs; \
+        strip -o $rootfs/$binary /target/optimised/$binary; \
+        cp --parents --dereference /etc/ssl/certs/ca-certificates.crt $(ldd /target/optimised/$binary | grep -o '/[^ ]*') $rootfs; \
         echo 'nobody:x:65532:65532::/:/sbin/nologin' >$rootfs/etc/passwd; \
     done
 
