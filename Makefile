@@ -11,7 +11,7 @@ export CARGO_TARGET_DIR ?= $(HOME)/.cache/confman/target
 export INSTA_UPDATE ?= no
 export PATH := $(HOME)/.cargo/bin:$(HOME)/.cache/confman/tools/bin:$(PATH):/usr/local/go/bin
 
-EVERYDAY_GOALS := help-all run demo demo-shell demo-down install-plugin build check lint fix test-core test test-all
+EVERYDAY_GOALS := help-all run demo demo-shell demo-down install-plugin build check lint fix test-core test test-all test-long
 
 # Always the whole workspace: building one crate alone would choose other features and build dependencies twice.
 BINARIES := $(CARGO_TARGET_DIR)/debug
@@ -25,7 +25,7 @@ CONTROLLERS := $(HOME)/.cache/confman/gitops
 # Other projects' controllers do little work in a test, and compile faster without optimisation.
 BUILD_CONTROLLER := build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o "$(CONTROLLERS)/"
 BUILT_CONSUL := $(HOME)/.cache/confman/consul/consul
-# The long suites start at a new seed on each run, and print it. SEED=N repeats a run.
+# The nightly suites start at a new seed on each run, and print it. SEED=N repeats a run.
 FIRST_SEED := $(or $(SEED),$(shell echo $$((RANDOM * 32768 + RANDOM))))
 NEWEST := $(HOME)/.cache/confman/kube/bin/newest
 
@@ -89,7 +89,7 @@ prepare: ## Install missing build and test dependencies (Debian as root), or lis
 .PHONY: build
 build: ## Build all binaries
 	@e2e/build/prepare node
-	@$(STEP) "build" cargo build --workspace --locked
+	@$(STEP) "build" cargo build --workspace --locked --bins
 
 .PHONY: check
 check: ## Quick check: Rust's formatting, clippy, the unit tests and the core's scenarios
@@ -144,16 +144,24 @@ test-core: ## Run the tests of the governance rules, without the random historie
 	@e2e/suites/test-suites scenarios -- $(FILTER)
 
 .PHONY: test
-test: ## Run the unit, core, store and smoke tests; or only SUITES="node plugin" FILTER=audit::
-	@$(if $(SUITES)$(FILTER),e2e/suites/test-suites $(SUITES) -- $(FILTER),e2e/suites/test quick)
+test: ## Run the node's unit, core, store and smoke tests; or only SUITES="node plugin" FILTER=audit::
+	@$(if $(SUITES)$(FILTER),e2e/suites/test-suites $(SUITES) -- $(FILTER),e2e/suites/test-quick)
+
+.PHONY: test-build
+test-build:
+	@e2e/suites/test-quick --no-run
 
 .PHONY: test-rest
-test-rest: ## Run the integration and end-to-end tests that make test leaves out
-	@e2e/suites/test rest
+test-rest: ## Run the other tests of CI
+	@e2e/suites/test-rest
 
 .PHONY: test-all
 test-all: lint ## Run make lint, make test and make test-rest, as CI does
-	@e2e/suites/test all
+	@$(MAKE) --jobs 1 --keep-going test test-rest
+
+.PHONY: test-long
+test-long: ## Run the tests that CI leaves out (AREAS="rules storage api operator console tooling")
+	@e2e/suites/test-long $(AREAS)
 
 .PHONY: e2e
 e2e: prepare build ## Run only the end-to-end test on real pods
@@ -169,18 +177,11 @@ test-tutorial: prepare build ## Run the commands of the README, the tutorial and
 github: prepare ## Test approval through pull requests against a stand-in that follows GitHub's API description
 	@$(STEP) "a stand-in for GitHub" e2e/suites/github
 
-##@ Long suites and benchmarks
+##@ Nightly suites and benchmarks
 
 .PHONY: nightly
 nightly: ## Run the suites of e2e/suites/nightly.txt in turn (SUITES="sim chaos" RESUME=1 TIME_LIMIT=8h)
 	@exec e2e/suites/nightly
-
-.PHONY: test-long
-test-long: suite/slow-tests ## Run slow-tests, azure-backups, format-parsers, rustdoc, schemathesis; short sim and corruption
-	@$(MAKE) suite/azure-backups format-parsers suite/rustdoc
-	@$(MAKE) sim SEEDS=$(or $(SEEDS),1000)
-	@$(MAKE) suite/corruption FLIPS=$(or $(FLIPS),1000)
-	@$(MAKE) schemathesis
 
 .PHONY: sim
 sim: prepare ## Simulate crashes and network faults (SEEDS=5000 SEED=; TRACE=1 prints events)
@@ -277,13 +278,8 @@ newest-kube: prepare build ## Run the API server tests on the newest Kubernetes 
 	cargo test --workspace --locked --no-fail-fast --test admission --test guards --test controllers --test e2e
 
 .PHONY: suite
-suite: $(call selected,suite) ## Run another long suite, such as NAME=fuzz; without NAME, list them
+suite: $(call selected,suite) ## Run another nightly suite, such as NAME=fuzz; without NAME, list them
 	@$(if $^,,$(list_choices))
-
-.PHONY: suite/slow-tests
-suite/slow-tests: prepare build ## Run the doc tests, and the tests named long_… that no other suite runs
-	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_ --skip object_storage:: --skip write::readers::
-	@$(STEP) "doc tests" cargo test --workspace --locked --no-fail-fast --doc
 
 .PHONY: suite/rustdoc
 suite/rustdoc: prepare ## Build the Rust documentation, and fail on a broken link in a doc comment
@@ -294,9 +290,9 @@ suite/advisories: ## Check the Rust dependencies for security advisories (downlo
 	@$(STEP) "cargo-deny: advisories" e2e/build/tool cargo-deny --all-features --locked check advisories
 
 .PHONY: suite/lifecycle
-suite/lifecycle: prepare build ## Test an upgrade, failover, volume loss and restore from 0.9.0, and a cold start from 0.3.0 (RELEASES=; real pods; builds each release once)
+suite/lifecycle: prepare build ## Test an upgrade, failover, volume loss and restore from 0.10.0, and a cold start from 0.9.0 and 0.3.0 (RELEASES=; real pods; builds each release once)
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
-	@for version in $${RELEASES:-0.9.0 0.3.0}; do released=$$(e2e/suites/released "$$version"); \
+	@for version in $${RELEASES:-0.10.0 0.9.0 0.3.0}; do released=$$(e2e/suites/released "$$version"); \
 	$(STEP) "lifecycle from $$version on real pods" env CONFMAN_RELEASED="$$released" \
 	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture; done
 
@@ -339,10 +335,6 @@ suite/model-check: prepare ## Check a million random workflows, and every orderi
 	cargo test --workspace --locked --profile tuning --test audit -- random_workflows_never_break_audit_rules --nocapture
 	@$(STEP) "all orderings of commands, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) CONFMAN_MODEL_DEPTH=6 \
 	cargo test --workspace --locked --profile tuning --test core -- model:: --nocapture
-
-.PHONY: suite/azure-backups
-suite/azure-backups: prepare ## Back up to, prune and restore from Azurite, with an account key and with workload identity (needs npm)
-	@$(STEP) "Azure Blob Storage" cargo test --workspace --locked --test node -- --ignored object_storage::long_
 
 .PHONY: bench
 bench: $(call selected,bench) ## Run a benchmark, such as NAME=cost; without NAME, list them
@@ -493,7 +485,7 @@ release: override OUT = target/release-$(WORKSPACE_VERSION)$(if $(filter 1,$(DRY
 release: check-release ## Check, and write images and dist to target/release-VERSION (REGISTRY= DOWNLOAD_URL= DRY_RUN=1)
 	@rm -rf "$(OUT)"
 	@# In this order, so that the checksums cover the images.
-	@$(MAKE) --jobs 1 images dist OUT="$(OUT)"
+	@$(MAKE) --jobs 1 images dist OUT="$(OUT)" PROFILE="$(or $(PROFILE),release)"
 	@$(if $(filter 1,$(DRY_RUN)),echo "This was a dry run: do not publish $(OUT).",echo "To publish $(OUT): docs/development/releasing.md")
 
 .PHONY: release-plugin
@@ -510,30 +502,21 @@ publish: ## Push and sign target/platforms/OS-ARCH, and write target/downloads (
 	@$(STEP) "merge the platforms" e2e/release/merge-platforms target/platforms target/downloads
 	@$(STEP) "push, sign and verify" e2e/release/publish target/platforms target/downloads
 
-# What `images` and `dist` package: a release build, a debug build with PROFILE=debug, or what is in CONFMAN_BINARIES.
-PACKAGED = $(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/$(if $(filter debug,$(PROFILE)),debug,release))
-
-.PHONY: packaged-binaries
-packaged-binaries:
-	@# Packaging needs Go, so fail before the long build.
-	@e2e/build/go version >/dev/null
-ifeq ($(CONFMAN_BINARIES),)
-	@e2e/build/prepare node
-ifeq ($(PROFILE),debug)
-	@$(STEP) "build" cargo build --workspace --locked --bin confman-node --bin confman-operator --bin kubectl-confman
-else
-	@$(STEP) "release build" e2e/release/release build confman-operator kubectl-confman
-endif
-endif
+# What `images` and `dist` package: what is in CONFMAN_BINARIES, or else a build with PROFILE.
+PACKAGED_PROFILE = $(or $(PROFILE),optimised)
+PACKAGED = $(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/$(PACKAGED_PROFILE))
+build_packaged = $(if $(CONFMAN_BINARIES),,e2e/release/build "$(PACKAGED_PROFILE)" $1)
 
 .PHONY: images
 images: OUT = target/images
-images: packaged-binaries ## Write images and SBOMs to target/images without Docker (REGISTRY=localhost TAG= PROFILE=debug)
+images: ## Write images and SBOMs to target/images without Docker (REGISTRY=localhost TAG= PROFILE=debug|release)
+	@$(call build_packaged,confman-operator)
 	@$(STEP) "images" e2e/release/images "$(PACKAGED)" "$(OUT)"
 
 .PHONY: dist
 dist: OUT = target/dist
-dist: packaged-binaries ## Write archives, charts and manifests to target/dist (REGISTRY= DOWNLOAD_URL= PROFILE=debug)
+dist: ## Write archives, charts and manifests to target/dist (REGISTRY= DOWNLOAD_URL= PROFILE=debug|release)
+	@$(call build_packaged,confman-operator kubectl-confman)
 	@$(STEP) "packages" e2e/release/dist "$(PACKAGED)" "$(OUT)"
 
 .PHONY: krew

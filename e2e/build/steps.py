@@ -3,6 +3,9 @@
 
 Results are appended to the file that CONFMAN_STEP_RESULTS names. With CONFMAN_SKIP_PASSED=true, a step that has passed
 there is not run again, and one in which only some Rust tests failed gets their names in CONFMAN_ONLY_TESTS.
+
+CPU time is that of the whole machine, because the processes of a local Kubernetes are no children of their step. Steps
+that overlap get equal shares of it. With CONFMAN_ALONE=true none overlap, so on a quiet machine each gets its own.
 """
 
 from __future__ import annotations
@@ -10,7 +13,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
-import math
 import os
 import re
 import signal
@@ -32,13 +34,16 @@ STEP_TIMEOUT = int(os.environ.get("CONFMAN_STEP_TIMEOUT") or 3600)
 # A step that calls this program itself must not see these.
 RESULTS = Path(os.environ.pop("CONFMAN_STEP_RESULTS", os.devnull))
 SKIP_PASSED = os.environ.pop("CONFMAN_SKIP_PASSED", "") == "true"
+ALONE = os.environ.get("CONFMAN_ALONE") == "true"
 POLL_SECONDS = 0.1
 GRACE_SECONDS = 5
+KINDS = ("setup", "lint", "test")
 
 
 @dataclass
 class Result:
     name: str
+    kind: str
     has_passed: bool
     seconds: float
     cpu_seconds: float
@@ -57,6 +62,14 @@ def record(result: Result) -> None:
         file.write(json.dumps(asdict(result)) + "\n")
 
 
+def read_cpu_seconds() -> float:
+    """Returns how long this machine's CPUs have been busy. Only Linux tells; elsewhere it is always 0."""
+    if sys.platform != "linux":
+        return 0
+    user, nice, system, _idle, _iowait, irq, softirq = map(int, Path("/proc/stat").read_text().split()[1:8])
+    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
+
+
 def find_failed_tests(output: str) -> list[str]:
     """Returns the Rust tests that failed, or none if a test binary ended early and so did not run all of its tests."""
     if len(STARTED_BINARY.findall(output)) != len(ENDED_BINARY.findall(output)):
@@ -67,18 +80,20 @@ def find_failed_tests(output: str) -> list[str]:
 class Step:
     """A running command. Its output is printed in one piece when it ends, unless it is a setup step."""
 
-    def __init__(self, name: str, command: str, log: Path, is_setup: bool, only_tests: list[str]) -> None:
+    def __init__(self, name: str, command: str, log: Path, kind: str, only_tests: list[str]) -> None:
         self.name = name
         self.command = command
         self.log = log
-        self.is_setup = is_setup
+        self.kind = kind
+        self.is_setup = kind == "setup"
         self.only_tests = only_tests
         self.started_at = time.monotonic()
+        self.cpu_seconds = 0.0
         self.stopped_at: float | None = None
         self.errors: list[str] = []
         self.slow_tests: dict[str, float] = {}
         self.scanned_bytes = 0
-        if is_setup:
+        if self.is_setup:
             print(f"==> {name}", flush=True)
         # A file, because a server that outlives the step would keep a pipe open.
         with log.open("ab") as output:
@@ -86,10 +101,9 @@ class Step:
                 ["bash", "-c", command],
                 env={**os.environ, "CONFMAN_ONLY_TESTS": " ".join(only_tests)},
                 stdin=subprocess.DEVNULL,
-                stdout=None if is_setup else output,
+                stdout=None if self.is_setup else output,
                 stderr=subprocess.STDOUT,
-                # Not a new session, which would get its own share of the CPUs whatever its priority.
-                preexec_fn=os.setpgrp,  # noqa: PLW1509 (this program has no threads)
+                process_group=0,
             )
 
     def send_signal(self, number: int) -> None:
@@ -108,32 +122,30 @@ class Step:
             elif ended := ENDED_TEST.search(line):
                 self.slow_tests.pop(ended[1], None)
 
-    def stop_if_hung(self, now: float, counts_from: float) -> None:
+    def stop_if_hung(self, now: float) -> None:
         if self.stopped_at is not None:
             if now - self.stopped_at > GRACE_SECONDS:
                 self.send_signal(signal.SIGKILL)
             return
         self.track_slow_tests(now)
         for test, started_at in self.slow_tests.items():
-            if now - max(started_at, counts_from) > TEST_TIMEOUT:
+            if now - started_at > TEST_TIMEOUT:
                 self.errors.append(f"test {test} timed out after {TEST_TIMEOUT} s (CONFMAN_TEST_TIMEOUT)")
-        if now - max(self.started_at, counts_from) > STEP_TIMEOUT and not self.is_setup:
+        if now - self.started_at > STEP_TIMEOUT and not self.is_setup:
             self.errors.append(f"step {self.name} timed out after {STEP_TIMEOUT} s (CONFMAN_STEP_TIMEOUT)")
         if self.errors:
             self.stopped_at = now
             self.send_signal(signal.SIGTERM)
 
-    def poll(self, counts_from: float) -> Result | None:
-        """Prints and returns the result, once the command has ended. Time before `counts_from` causes no timeout."""
+    def poll(self) -> Result | None:
+        """Prints and returns the result, once the command has ended."""
         now = time.monotonic()
-        pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
-        if pid == 0:
-            self.stop_if_hung(now, counts_from)
+        if self.process.poll() is None:
+            self.stop_if_hung(now)
             return None
         if self.stopped_at is not None:
             time.sleep(max(0, self.stopped_at + GRACE_SECONDS - now))
             self.send_signal(signal.SIGKILL)
-        self.process.returncode = os.waitstatus_to_exitcode(status)
 
         output = self.log.read_text(errors="replace")
         passed_tests = sum(map(int, ENDED_BINARY.findall(output)))
@@ -141,7 +153,7 @@ class Step:
             self.errors.append("a test that had failed no longer exists; the next rerun runs the whole step")
         has_passed = self.process.returncode == 0 and not self.errors
         failed_tests = [] if has_passed or self.errors else find_failed_tests(output)
-        result = Result(self.name, has_passed, now - self.started_at, usage.ru_utime + usage.ru_stime, failed_tests)
+        result = Result(self.name, self.kind, has_passed, now - self.started_at, self.cpu_seconds, failed_tests)
         self.print_output(result)
         return result
 
@@ -156,26 +168,27 @@ class Step:
         print("\n".join(lines), flush=True)
 
 
-def run(steps: list[tuple[str, str]], jobs: int, is_setup: bool, busy_file: Path | None) -> bool:
+def run(steps: list[tuple[str, str]], jobs: int, kind: str) -> bool:
     """Runs `steps` in order, `jobs` at a time, and returns whether all passed. A failure stops none of the others."""
     earlier = read_results() if SKIP_PASSED else {}
     passed_before = {name for name, result in earlier.items() if result.has_passed}
-    waiting = [(name, command) for name, command in steps if is_setup or name not in passed_before]
+    waiting = [(name, command) for name, command in steps if kind == "setup" or name not in passed_before]
     running: list[Step] = []
     have_all_passed = True
-    last_busy_at = -math.inf
+    cpu_seconds = read_cpu_seconds()
     with tempfile.TemporaryDirectory() as logs:
         try:
             while waiting or running:
                 while waiting and len(running) < jobs:
                     name, command = waiting.pop(0)
                     only_tests = earlier[name].failed_tests if name in earlier else []
-                    running.append(Step(name, command, Path(logs, str(len(waiting))), is_setup, only_tests))
+                    running.append(Step(name, command, Path(logs, str(len(waiting))), kind, only_tests))
                 time.sleep(POLL_SECONDS)
-                if busy_file and busy_file.exists():
-                    last_busy_at = time.monotonic()
+                before, cpu_seconds = cpu_seconds, read_cpu_seconds()
+                share = (cpu_seconds - before) / len(running)
                 for step in running.copy():
-                    if result := step.poll(last_busy_at):
+                    step.cpu_seconds += share
+                    if result := step.poll():
                         running.remove(step)
                         record(result)
                         have_all_passed &= result.has_passed
@@ -195,16 +208,20 @@ def format_duration(seconds: float) -> str:
 def print_table() -> None:
     row = "{:<42} {:<6} {:>6} {:>6}"
     print(row.format("STEP", "RESULT", "TIME", "CPU"))
-    for result in read_results().values():
+    results = read_results().values()
+    for result in results:
         verdict = "passed" if result.has_passed else "FAILED"
         print(row.format(result.name, verdict, format_duration(result.seconds), format_duration(result.cpu_seconds)))
+    totals = {kind: sum(result.cpu_seconds for result in results if result.kind == kind) for kind in KINDS}
+    print("CPU time:", ", ".join(f"{kind} {format_duration(seconds)}" for kind, seconds in totals.items()))
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--jobs", type=int, default=1, help="how many steps run at once")
-    parser.add_argument("--setup", action="store_true", help="always run the steps, with live output and no timeout")
-    parser.add_argument("--busy-file", type=Path, help="start the timeouts only once this file is gone")
+    parser.add_argument(
+        "--kind", choices=KINDS, default="test", help="setup steps always run, with live output and no timeout"
+    )
     parser.add_argument("--table", action="store_true", help="print the recorded results")
     parser.add_argument("words", nargs="*", metavar="NAME COMMAND")
     arguments = parser.parse_args()
@@ -216,7 +233,7 @@ def main() -> int:
         parser.error("each step needs a name of its own and a command, and --jobs must be at least 1")
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda received, _frame: sys.exit(128 + received))
-    return 0 if run(steps, arguments.jobs, arguments.setup, arguments.busy_file) else 1
+    return 0 if run(steps, 1 if ALONE else arguments.jobs, arguments.kind) else 1
 
 
 if __name__ == "__main__":

@@ -77,8 +77,9 @@ impl Process {
 
     /// Sends a signal by its `kill` name, such as `STOP`.
     pub fn signal(&self, name: &str) -> anyhow::Result<()> {
-        let mut command = Command::new("kill");
-        let status = command.args(["-s", name]).arg(self.id().to_string()).status();
+        // The shell's own `kill`, because slim systems lack the program.
+        let script = format!("kill -s {name} {}", self.id());
+        let status = Command::new("sh").args(["-c", &script]).status();
         anyhow::ensure!(status.context("run kill")?.success(), "{} takes no signal", self.name);
         Ok(())
     }

@@ -10,7 +10,7 @@ use crate::go_tests;
 const LATENCY_SAMPLES: usize = 11;
 
 #[test]
-#[ignore = "starts a Kubernetes with real pods: `make e2e` or `make test-all`"]
+#[ignore = "starts a Kubernetes with real pods: `make e2e` or `make test-long`"]
 fn demo_scenario_passes_on_real_pods() -> anyhow::Result<()> {
     let name = format!("confman-e2e-{}", std::process::id());
     let origin = Origin::from_environment()?;

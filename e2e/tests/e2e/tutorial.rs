@@ -10,7 +10,7 @@ fn readme_and_tutorial_work_without_the_plugin() -> anyhow::Result<()> {
 }
 
 #[test]
-#[ignore = "starts a Kubernetes with real pods: `make test-tutorial` or `make test-all`"]
+#[ignore = "starts a Kubernetes with real pods: `make test-tutorial` or `make test-long`"]
 fn owner_protects_a_deployment_and_turns_review_on() -> anyhow::Result<()> {
     story::run_config_map_guide_on_new_cluster(&Console::default())
 }

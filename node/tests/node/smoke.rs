@@ -1,6 +1,6 @@
 //! The part of the suite `node` that has its smoke tests, so that `make test` need not compile the rest.
 //!
-//! `e2e/suites/test` selects the tests. The other modules here are those that they import.
+//! `e2e/suites/test-quick` selects the tests. The other modules here are those that they import.
 
 #![expect(dead_code, reason = "the rest of the suite uses the other helpers")]
 

@@ -85,7 +85,7 @@ fn apply_config_set(terminal: &Terminal) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs Node.js and Chromium; make test-all runs it"]
+#[ignore = "needs Node.js and Chromium; make test-long runs it"]
 async fn two_users_review_in_browser() {
     let cluster = Cluster::serving().await;
     let terminal = cluster.terminal();
@@ -108,7 +108,7 @@ async fn two_users_review_in_browser() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs Node.js and Chromium; make test-all runs it"]
+#[ignore = "needs Node.js and Chromium; make test-long runs it"]
 async fn change_is_taken_back_in_browser_during_its_rollout() {
     let cluster = Cluster::serving().await;
     let terminal = cluster.terminal();

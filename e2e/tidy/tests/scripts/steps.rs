@@ -4,6 +4,7 @@ use crate::checkout::{Checkout, assert_contains};
 
 /// A step fails while a file has its name.
 const MAKEFILE: &str = r"
+test-build:
 lint test test-rest:
 	@e2e/build/steps.py $@ 'echo $@ >>runs; test ! -e $@.fails'
 ";
@@ -27,12 +28,12 @@ fn failed_lint_stops_the_run_before_the_tests() {
 #[test]
 fn rerun_runs_only_failed_steps_and_lists_all() {
     let checkout = checkout("rerun");
-    checkout.run("touch test.fails; .ci/run", 2);
+    checkout.run("touch test.fails; .ci/run", 1);
     assert_eq!(checkout.read("runs"), "lint\ntest\ntest-rest\n");
-    checkout.run(".ci/run --failed", 2);
+    checkout.run(".ci/run --failed", 1);
     let output = checkout.run("rm test.fails runs; .ci/run --failed", 0);
     assert_eq!(checkout.read("runs"), "test\n");
-    for step in ["lint", "test", "test-rest"] {
+    for step in ["lint", "make test", "test-rest"] {
         assert_contains(&output, &format!("\n{step} passed 0:"));
     }
     checkout.run("rm runs; .ci/run", 0);
@@ -60,14 +61,25 @@ fn silent_step_times_out() {
 }
 
 #[test]
-fn starved_step_times_out_only_after_the_others_have_ended() {
-    let checkout = checkout("starved");
-    checkout.write("output", "test slow has been running for over 60 seconds\n");
-    let steps = "touch busy; CONFMAN_TEST_TIMEOUT=1 e2e/build/steps.py --busy-file busy \
-        starved 'cat output; sleep 2' hung 'rm busy; cat output; sleep 600'";
-    let output = checkout.run(steps, 1);
-    assert_contains(&output, "starved: done");
-    assert_contains(&output, "error: test slow timed out after 1 s");
+#[cfg(target_os = "linux")]
+fn cpu_time_includes_detached_processes() {
+    let checkout = checkout("detached");
+    // The kernel ends the loop after two seconds of CPU time. Nothing waits for its process.
+    checkout.write("busy", "(ulimit -t 2; while :; do :; done); touch ended");
+    let step = "'setsid --fork bash busy; until test -e ended; do sleep 0.1; done'";
+    let script = format!(
+        "export CONFMAN_STEP_RESULTS=results; e2e/build/steps.py busy {step}; e2e/build/steps.py --table | tail -n 1"
+    );
+    let output = checkout.run(&script, 0);
+    assert_contains(&output, "CPU time: setup 0:00, lint 0:00, test ");
+    assert!(!output.contains("test 0:00"), "{output}");
+}
+
+#[test]
+fn steps_do_not_overlap_when_measured_alone() {
+    let step = "'mkdir running && sleep 0.3 && rmdir running'";
+    let script = format!("CONFMAN_ALONE=true e2e/build/steps.py --jobs 2 first {step} second {step}");
+    checkout("alone").run(&script, 0);
 }
 
 #[test]

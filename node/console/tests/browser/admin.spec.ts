@@ -224,7 +224,10 @@ test("a root admin finds a recovery of root admins in the inbox, and can only re
   await expectState(page, "Rejected");
 });
 
-test("an API key is issued, gets a role by approval, shows as a reader and is revoked", async ({ node, open }) => {
+test("an API key is issued, gets a role by approval, shows as a reader and is revoked @smoke", async ({
+  node,
+  open,
+}) => {
   await node.createNamespace("/kiosk", { roles: { admin: ["user:dev/kiosk-admin"] } });
   const page = await open("kiosk-admin", "/browse/kiosk");
   await follow(page, "Settings");
@@ -281,7 +284,7 @@ test("unsaved settings survive a reload, and never overwrite another admin's cha
   await save(page);
 });
 
-test("a viewer browses without receiving secrets, and finds open requests, search and whom to ask", async ({
+test("a viewer browses without receiving secrets, and finds open requests, search and whom to ask @smoke", async ({
   node,
   open,
 }) => {

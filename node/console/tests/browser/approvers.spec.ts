@@ -10,7 +10,7 @@ function rule(key: string, subject: string): object {
   return { keys: [key], subjects: [subject] };
 }
 
-test("a request stays pending, and says why, until its approver rules are met", async ({ node, open }) => {
+test("a request stays pending, and says why, until its approver rules are met @smoke", async ({ node, open }) => {
   const roles = { publisher: ["group:dev/dba"] };
   await node.createNamespace("/rules", { roles, workflow: { approvers: [rule("db.*", "group:dev/dba")] } });
   await node.createNamespace("/rules/eu", { workflow: { approvers: [rule("tls.*", "user:dev/bob")] } });

@@ -21,7 +21,7 @@ async function submit(page: Page): Promise<string> {
   return page.url().split("/").at(-1) ?? "";
 }
 
-test("a developer saves drafts, submits them from another browser and fixes the rejected request", async ({
+test("a developer saves drafts, submits them from another browser and fixes the rejected request @smoke", async ({
   node,
   open,
 }) => {

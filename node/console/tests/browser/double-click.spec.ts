@@ -22,7 +22,7 @@ async function clickTwice(target: Locator): Promise<void> {
   });
 }
 
-test("two clicks without a pause write once", async ({ node, open }) => {
+test("two clicks without a pause write once @smoke", async ({ node, open }) => {
   await node.createNamespace("/twice");
   const page = await open("ada", "/edit/twice");
   const writes = recordWrites(page);

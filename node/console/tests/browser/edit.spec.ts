@@ -11,7 +11,7 @@ async function submitAndApprove(page: Page, node: DevNode): Promise<void> {
   await node.decide(page.url().split("/").at(-1) ?? "", "approve");
 }
 
-test("the editor validates while typing, offers choices and loses nothing", async ({ node, open }) => {
+test("the editor validates while typing, offers choices and loses nothing @smoke", async ({ node, open }) => {
   const properties = {
     limit: { type: "integer", minimum: 1 },
     region: { "x-confman-allowed-values": { eu: "Frankfurt", us: "Virginia" } },
@@ -61,7 +61,7 @@ test("typing over highlighted text does not violate the content security policy"
   expect(await node.values("/retyped")).toEqual({ limits: { max: 6 } });
 });
 
-test("an invalid secret is not stored, and edits made during a submission are kept", async ({ node, open }) => {
+test("an invalid secret is not stored, and edits made during a submission are kept @smoke", async ({ node, open }) => {
   const patternProperties = { "^secret": { "x-confman-sensitive": true, minLength: 10 } };
   await node.createNamespace("/slow", { schema: { inline: JSON.stringify({ patternProperties }) } });
   const page = await open("ada", "/edit/slow");

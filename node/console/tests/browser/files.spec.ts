@@ -56,7 +56,7 @@ test("Browse shows whole key names, and a file as a file", async ({ node, open }
   await expect(page.getByRole("dialog").locator(".cm-lineNumbers")).toContainText("12");
 });
 
-test("Take back reverts one line of a file, and keeps later edits", async ({ node, open }) => {
+test("Take back reverts one line of a file, and keeps later edits @smoke", async ({ node, open }) => {
   await addFile(node);
   await node.publish("/web", { "nginx.conf": file({ 16: "bad;" }) });
   await node.publish("/web", { "nginx.conf": file({ 16: "bad;", 5: "fix;" }) }, "Hotfix", { undoWindow: "1h" });

@@ -30,7 +30,10 @@ function large(timeout: number): object {
   return { padding: "x".repeat(2000), timeout };
 }
 
-test("an override and its deletion show the inherited value, in the preview and in review", async ({ node, open }) => {
+test("an override and its deletion show the inherited value, in the preview and in review @smoke", async ({
+  node,
+  open,
+}) => {
   const child = await createTree(node, "/environments", { timeout: 30 });
   const page = await open("ada", `/edit${child}?key=timeout`);
   await replaceText(page.getByLabel("Value of timeout"), "3");
@@ -63,7 +66,10 @@ test("an override that equals the inherited value can be submitted", async ({ no
   await expect(sides(page, "size")).toHaveText(["1 inherited from /pinned", "1"]);
 });
 
-test("objects are compared with the inherited ones, and inherited secrets stay masked", async ({ node, open }) => {
+test("objects are compared with the inherited ones, and inherited secrets stay masked @smoke", async ({
+  node,
+  open,
+}) => {
   const wide = (value: number): object =>
     Object.fromEntries(Array.from({ length: 1001 }, (_, at) => [`m${at}`, value]));
   const schema = { properties: { password: { "x-confman-encrypted": true } } };

@@ -5,7 +5,10 @@ import { inspect } from "../support/inspect";
 import { DevNode } from "../support/node";
 import { startProvider, trustProvider } from "../support/provider";
 
-test("an OIDC login renews itself, names a missing claim, and returns to unsent edits", async ({ node, newPage }) => {
+test("an OIDC login renews itself, names a missing claim, and returns to unsent edits @smoke", async ({
+  node,
+  newPage,
+}) => {
   const provider = await startProvider(node.url);
   try {
     await trustProvider(node, provider, "sub");
@@ -102,7 +105,10 @@ test("the first button of a new development node leads to a request to approve",
   }
 });
 
-test("a pasted API key or token signs in, and a wrong one or a link's token does not", async ({ node, newPage }) => {
+test("a pasted API key or token signs in, and a wrong one or a link's token does not @smoke", async ({
+  node,
+  newPage,
+}) => {
   const { key } = await node.call<{ key: string }>("ada", "POST", "/keys", { name: "reader", environment: "dev" });
   const page = await newPage();
   await page.goto(`${node.url}/ui/#token=${node.token("ada")}`);

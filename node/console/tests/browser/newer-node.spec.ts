@@ -3,7 +3,7 @@ import { expect } from "@playwright/test";
 import type { Namespace, PublishRequest } from "../../src/api/types";
 import { button, region, test, visit } from "../support/fixtures";
 
-test("a request with an unknown term is shown, and can be rejected but not approved", async ({ node, open }) => {
+test("a request with an unknown term is shown, and can be rejected but not approved @smoke", async ({ node, open }) => {
   await node.createNamespace("/newer");
   const { id } = await node.submit("/newer", { limit: 5 });
   const page = await open("bob", "/cluster");

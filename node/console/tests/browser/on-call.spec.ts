@@ -20,7 +20,7 @@ async function submitAndApprove(page: Page, node: DevNode): Promise<void> {
   await page.goBack();
 }
 
-test("on call: find the change, undo it, search for the key and export the evidence", async ({ node, open }) => {
+test("on call: find the change, undo it, search for the key and export the evidence @smoke", async ({ node, open }) => {
   const schema = { inline: JSON.stringify({ properties: { "db.password": { "x-confman-encrypted": true } } }) };
   await node.createNamespace("/ops");
   await node.createNamespace("/ops/prod", { roles: { publisher: ["user:dev/olga"] }, schema });

@@ -71,7 +71,7 @@ test("every address of a prefix leads to its console", async ({ ingress, newPage
   await expect(button(page, /^Account/)).toBeVisible();
 });
 
-test("two consoles on one origin share no login, and sign out alone", async ({ node, ingress, newPage }) => {
+test("two consoles on one origin share no login, and sign out alone @smoke", async ({ node, ingress, newPage }) => {
   const [first, second] = [`${ingress.origin}/confman/ui/`, `${ingress.origin}/confman.eu/ui/2/ui/`];
   const page = await newPage();
   const signIn = async (url: string, user: string): Promise<void> => {

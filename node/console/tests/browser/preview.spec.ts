@@ -305,7 +305,10 @@ test("applications get what each dialog promises, after any history", async ({ n
   }
 });
 
-test("each dialog is refused after a change that it has not shown, and then shows it", async ({ node, open }) => {
+test("each dialog is refused after a change that it has not shown, and then shows it @smoke", async ({
+  node,
+  open,
+}) => {
   const newTeam = await teamsOn(node);
   const page = await open("ada", "/");
   // Without events, only the node can notice the change.

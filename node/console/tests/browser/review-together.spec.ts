@@ -20,7 +20,7 @@ function results(page: Page): Locator {
   return page.getByRole("status", { name: "Results" });
 }
 
-test("a reviewer reads one diff and approves its group, and a failure hides no other result", async ({
+test("a reviewer reads one diff and approves its group, and a failure hides no other result @smoke", async ({
   node,
   open,
 }) => {

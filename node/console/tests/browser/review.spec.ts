@@ -3,13 +3,16 @@ import { expect } from "@playwright/test";
 import { addKey, button, diffOf, expectState, region, replaceText, test, visit } from "../support/fixtures";
 import { reviewStory } from "../support/story";
 
-test("two users edit, review, lose a race and roll back", { tag: "@smoke" }, async ({ node, open }) => {
+test("two users edit, review, lose a race and roll back @smoke", async ({ node, open }) => {
   await node.createNamespace("/story");
   await reviewStory(await open("ada", "/"), await open("bob", "/"), "/story");
   expect(await node.values("/story")).toEqual({ "story-host": "db-1", "story-pool": "small" });
 });
 
-test("a request is rejected, resubmitted, approved, published and reverted on a phone", async ({ node, open }) => {
+test("a request is rejected, resubmitted, approved, published and reverted on a phone @smoke", async ({
+  node,
+  open,
+}) => {
   await node.createNamespace("/manual", { workflow: { publish: "manual" } });
   const { id } = await node.submit("/manual", { size: 9 });
   const page = await open("bob", `/requests/${id}`);
@@ -46,7 +49,10 @@ test("a request is rejected, resubmitted, approved, published and reverted on a 
   await expectState(page, "Withdrawn");
 });
 
-test("a diff folds lines, reveals hidden characters, and shows neither markup nor secrets", async ({ node, open }) => {
+test("a diff folds lines, reveals hidden characters, and shows neither markup nor secrets @smoke", async ({
+  node,
+  open,
+}) => {
   const schema = { properties: { password: { "x-confman-encrypted": true } } };
   await node.createNamespace("/text", { schema: { inline: JSON.stringify(schema) } });
   const lines = Array.from({ length: 30 }, (_, index) => `line ${index}`).join("\n");
@@ -105,7 +111,7 @@ test("a diff shows quotes, spaces and order as stored, and says when it is cut",
   await expect(notice).toHaveCount(0);
 });
 
-test("a governance change is found and approved with the keyboard", async ({ node, open }) => {
+test("a governance change is found and approved with the keyboard @smoke", async ({ node, open }) => {
   await node.createNamespace("/governed", { schema: { inline: "true" } });
   await node.call("ada", "PUT", "/namespaces/governed", {
     governance: {

@@ -62,7 +62,7 @@ test("a reviewer finds a large request, asks about one key and approves", async 
   expect(await node.values("/shop/prod")).toEqual(values);
 });
 
-test("outdated, scheduled and undoable requests are marked, and only live ones can be approved", async ({
+test("outdated, scheduled and undoable requests are marked, and only live ones can be approved @smoke", async ({
   node,
   open,
 }) => {
@@ -109,7 +109,7 @@ test("errors end with the outage that caused them", async ({ node, open }) => {
   await expect(region(page, "Timeline")).toContainText(/Fine.*published/);
 });
 
-test("no response to the browser holds a secret", async ({ node, open }) => {
+test("no response to the browser holds a secret @smoke", async ({ node, open }) => {
   await node.createNamespace("/vault", { roles });
   await node.createNamespace("/vault/prod");
   const first = await node.publish("/vault", { marked: "hunter-0" });

@@ -16,7 +16,7 @@ async function decide(page: Page, label: string): Promise<void> {
   await expect(page.getByRole("dialog")).toBeHidden();
 }
 
-test("a change is promoted, aborted and retried, and two people skip its soak", async ({ node, open }) => {
+test("a change is promoted, aborted and retried, and two people skip its soak @smoke", async ({ node, open }) => {
   const governance = { workflow: { minApprovers: 1 }, roles: { viewer: ["user:dev/vic"] } };
   const settings = { ...SAFEGUARDS, governance };
   await node.call("ada", "POST", "/namespaces", { path: "/staged", settings });

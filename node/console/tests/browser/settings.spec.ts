@@ -77,7 +77,7 @@ async function approveShown(node: DevNode, page: Page): Promise<void> {
   await expectState(page, "Published");
 }
 
-test("saving one tab changes no other setting", async ({ node, open }) => {
+test("saving one tab changes no other setting @smoke", async ({ node, open }) => {
   const webhooks = EVERY_SETTING.webhooks.map((target) => ({ ...target, url: `${node.url}/hook` }));
   await createApproved(node, "/all", { ...EVERY_SETTING, webhooks });
   const page = await open("ada", "/settings/all");
@@ -209,7 +209,7 @@ test("an admin who gives up her role is asked, and asked again if that has come 
   expect((await settingsOf(node, "/shop/eu")).governance.roles).toEqual({ admin: ["user:dev/abe"] });
 });
 
-test("a recursive deletion ends only what its dialog has shown", async ({ node, open }) => {
+test("a recursive deletion ends only what its dialog has shown @smoke", async ({ node, open }) => {
   await node.createNamespace("/old");
   await node.createNamespace("/old/eu");
   await node.publish("/old/eu", { limit: 1 });

@@ -13,7 +13,10 @@ async function createPreviews(node: DevNode): Promise<void> {
   await node.decide(pending.requestId, "approve");
 }
 
-test("a publisher's edit and its revert are published at once, and an editor's is reviewed", async ({ node, open }) => {
+test("a publisher's edit and its revert are published at once, and an editor's is reviewed @smoke", async ({
+  node,
+  open,
+}) => {
   await createPreviews(node);
   const page = await open("ada", "/edit/previews?key=limit");
   await replaceText(page.getByLabel("Value of limit"), "6");

@@ -86,7 +86,7 @@ async function drop(page: Page, name: string, content: string): Promise<void> {
   await page.locator("body").dispatchEvent("drop", { dataTransfer });
 }
 
-test("values of every type pass the editor and a draft unchanged", async ({ node, open }) => {
+test("values of every type pass the editor and a draft unchanged @smoke", async ({ node, open }) => {
   await addSamples(node);
   const page = await open("ada", "/edit/shop/eu");
   for (const key of KEYS) {

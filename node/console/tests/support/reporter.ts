@@ -1,4 +1,4 @@
-// Prints the lines that the summary of e2e/suites/test collects: one for each failure, and totals in Cargo's format.
+// Prints the lines that the summary of e2e/suites/test-steps collects: one for each failure, and totals in Cargo's format.
 import { basename } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 

@@ -70,7 +70,7 @@ async fn assert_answers(client: &Client, now: i64) {
 }
 
 #[tokio::test]
-#[ignore = "downloads Prometheus; `make test-all` runs it"]
+#[ignore = "downloads Prometheus; `make test-long` runs it"]
 async fn prometheus_answers_checks_and_baselines() -> anyhow::Result<()> {
     let (dir, port, now) = (tempfile::tempdir()?, ReservedPort::new()?, Timestamp::now().as_second());
     std::fs::write(dir.path().join("samples"), samples(now))?;
@@ -89,7 +89,7 @@ async fn prometheus_answers_checks_and_baselines() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-#[ignore = "downloads VictoriaMetrics; `make test-all` runs it"]
+#[ignore = "downloads VictoriaMetrics; `make test-long` runs it"]
 async fn victoria_metrics_answers_checks_and_baselines() -> anyhow::Result<()> {
     let (dir, port) = (tempfile::tempdir()?, ReservedPort::new()?);
     let mut command = tool("victoria-metrics", dir.path());
@@ -110,7 +110,7 @@ async fn victoria_metrics_answers_checks_and_baselines() -> anyhow::Result<()> {
 }
 
 #[test]
-#[ignore = "downloads Prometheus; `make test-all` runs it"]
+#[ignore = "downloads Prometheus; `make test-long` runs it"]
 fn alerts_fire_until_their_cause_is_fixed() -> anyhow::Result<()> {
     let tested = tool("promtool", Path::new("../e2e/testdata"))
         .args(["test", "rules", "alerts-test.yaml", "operator-alerts-test.yaml"])

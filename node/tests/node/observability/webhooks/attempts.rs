@@ -84,7 +84,7 @@ async fn attempt_result(behaviour: Behaviour) -> DeliveryResult {
 /// Reruns the test `name` in a network namespace that has only loopback, so that no attempt can reach a real host, even
 /// if the address rules regress. Returns `false` inside that namespace, where the test must go on.
 ///
-/// Such tests start with `netns_`, by which `e2e/suites/test` skips them where user namespaces are missing.
+/// Such tests start with `netns_`, by which `e2e/suites/test-long` skips them where user namespaces are missing.
 fn rerun_in_empty_netns(name: &str) -> bool {
     const ISOLATED: &str = "CONFMAN_TEST_ISOLATED";
     if std::env::var_os(ISOLATED).is_some() {
