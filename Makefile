@@ -281,6 +281,11 @@ newest-kube: prepare build ## Run the API server tests on the newest Kubernetes 
 suite: $(call selected,suite) ## Run another nightly suite, such as NAME=fuzz; without NAME, list them
 	@$(if $^,,$(list_choices))
 
+.PHONY: suite/slow-tests
+suite/slow-tests: prepare build ## Run the doc tests, and the tests named long_… that no other suite runs
+	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_ --skip object_storage:: --skip write::readers::
+	@$(STEP) "doc tests" cargo test --workspace --locked --no-fail-fast --doc
+
 .PHONY: suite/rustdoc
 suite/rustdoc: prepare ## Build the Rust documentation, and fail on a broken link in a doc comment
 	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --keep-going --no-deps --document-private-items --locked --quiet
@@ -335,6 +340,10 @@ suite/model-check: prepare ## Check a million random workflows, and every orderi
 	cargo test --workspace --locked --profile tuning --test audit -- random_workflows_never_break_audit_rules --nocapture
 	@$(STEP) "all orderings of commands, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) CONFMAN_MODEL_DEPTH=6 \
 	cargo test --workspace --locked --profile tuning --test core -- model:: --nocapture
+
+.PHONY: suite/azure-backups
+suite/azure-backups: prepare ## Back up to, prune and restore from Azurite, with an account key and with workload identity (needs npm)
+	@$(STEP) "Azure Blob Storage" cargo test --workspace --locked --test node -- --ignored object_storage::long_
 
 .PHONY: bench
 bench: $(call selected,bench) ## Run a benchmark, such as NAME=cost; without NAME, list them

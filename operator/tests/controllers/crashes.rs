@@ -123,7 +123,7 @@ async fn request_is_decided_once_despite_operator_crashes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "restarts the operator dozens of times: `make test-long`"]
+#[ignore = "restarts the operator dozens of times: `make suite NAME=slow-tests`"]
 async fn long_request_is_decided_once_despite_crashes_during_node_calls() {
     let world = two_approval_world().await;
     let proxy = world.proxy(ProxyMode::Passthrough).await;
@@ -258,7 +258,7 @@ fn sorted_starts(kubelet: &Kubelet) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "restarts the operator dozens of times: `make test-long`"]
+#[ignore = "restarts the operator dozens of times: `make suite NAME=slow-tests`"]
 async fn long_settings_change_restarts_pods_once_despite_crashes() {
     let (mut world, kubelet) = start_cluster(3, 3).await;
     world.stop_operator().await;
@@ -270,7 +270,7 @@ async fn long_settings_change_restarts_pods_once_despite_crashes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "restarts the operator dozens of times: `make test-long`"]
+#[ignore = "restarts the operator dozens of times: `make suite NAME=slow-tests`"]
 async fn long_cluster_scales_up_and_down_despite_crashes() {
     let (mut world, kubelet) = start_cluster(3, 1).await;
     world.stop_operator().await;

@@ -19,7 +19,7 @@ const CARGO_WITHOUT_DEBUG: &str = r#"cargo() (
 ); export -f cargo;"#;
 
 #[test]
-#[ignore = "may download rustup's llvm-tools: `make test-long`"]
+#[ignore = "may download rustup's llvm-tools: `make suite NAME=slow-tests`"]
 fn long_profile_follows_the_node_and_a_mismatch_fails() {
     let files = ["e2e/release/release", "e2e/build/step", "rust-toolchain.toml"];
     let checkout = Checkout::new("pgo", &files);

@@ -241,7 +241,7 @@ async fn gcs_works_with_service_account_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "installs Azurite with npm: `make test-long`"]
+#[ignore = "installs Azurite with npm: `make suite NAME=azure-backups`"]
 async fn long_azure_works_with_account_key() {
     let azurite = Azurite::start().await;
     let mut environment = azurite.environment("az://backups/confman");
@@ -253,7 +253,7 @@ async fn long_azure_works_with_account_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "installs Azurite with npm: `make test-long`"]
+#[ignore = "installs Azurite with npm: `make suite NAME=azure-backups`"]
 async fn long_azure_works_with_aks_workload_identity() {
     let azurite = Azurite::start().await;
     let url = format!("az://backups@{}.blob.core.windows.net/confman", azurite::ACCOUNT);
